@@ -1,9 +1,12 @@
 #include "server/core/clients/authentication.h"
 
+#include <functional>
 #include <memory>
 #include <utility>
 
+#include "config/model/password.h"
 #include "server/core/clients/connection.h"
+#include "server/core/clients/connection_events.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -20,8 +23,31 @@ void emit_login_event(const Connection& connection, const Claim& claim, const Lo
                fields.string(
                    "name", login.identity ? login.identity->name : claim.user.substr(0, UINT8_MAX));
                fields.string("connection_name", connection.name());
-               connection.add_address_fields(fields);
+               add_login_fields(connection, fields);
+               if (login.identity) return;
+               // The exact reason would reveal which users exist.
+               fields.string("error", login.busy || login.is_unanswered
+                                          ? "the credentials could not be checked"
+                                          : "the credentials were refused");
              });
+}
+
+bool password_queue_is_full(const Users& users, const Claim& claim) {
+  const config::UserDefinition* user = users.table->find_user(claim.user);
+  return user != nullptr && user->hashing_algorithm == config::kPbkdf2 &&
+         !users.services->passwords.has_room_for(claim.requester.host) &&
+         login_blocks(users, claim);
+}
+
+// Thousands of devices may wait. If each of their tries went to a worker and displaced another
+// check, the tries would take the CPU time that the hashes need.
+void retry_login_later(Connection& connection, const std::shared_ptr<const Claim>& claim,
+                       const std::function<void(const Claim&)>& retry) {
+  connection.pause_for(kLoginRetryMs, [&connection, claim, retry] {
+    if (password_queue_is_full(connection.loop().part<Users>(), *claim))
+      return retry_login_later(connection, claim, retry);
+    retry(*claim);
+  });
 }
 
 // `generation`: that of the token backend when the check began.
@@ -49,9 +75,10 @@ void authenticate(Connection& connection, LoginAttempts::Protocol protocol, Clai
       [&connection, protocol, claim, then = std::move(then), services = users.services,
        generation = backend_generation(users, Identity::Source::kToken)](const LoginResult& login) {
         if (login.may_retry) {
-          return connection.pause_for(kLoginRetryMs, [&connection, protocol, claim, then] {
-            authenticate(connection, protocol, claim, then);
-          });
+          return retry_login_later(connection, std::make_shared<const Claim>(claim),
+                                   [&connection, protocol, then](const Claim& same) {
+                                     authenticate(connection, protocol, same, then);
+                                   });
         }
         emit_login_event(connection, claim, login);
         MonotonicMs delay = services->attempts.note(protocol, claim.requester.host, claim.user,

@@ -4,6 +4,7 @@
 
 #include "config/model/refusals.h"
 #include "server/core/clients/ack_timeouts.h"
+#include "server/core/clients/connection_events.h"
 #include "server/core/clients/questions.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/durability/turn_journal.h"
@@ -54,10 +55,7 @@ void Connection::mark_open() {
   loop_->assert_home();
   enter_phase(Phase::kOpen);
   count(NodeCount::kConnectionCreated);
-  emit(LifecycleEvent::Kind::kConnectionCreated, [this](protocol::FieldTableBuilder& fields) {
-    fields.string("client_name", client_.client_name());
-    add_address_fields(fields);
-  });
+  emit_connection_event(*this, LifecycleEvent::Kind::kConnectionCreated, created_at_);
   access_monitor_.refresh();
   on_alarm_changed();
 }
@@ -84,7 +82,7 @@ Connection::LoopSet Connection::enter_phase(Phase phase) {
          client_label(client_.client_name(), client_.user(), peer())});
   }
   release_messages(&loops);
-  emit(LifecycleEvent::Kind::kConnectionClosed, [](protocol::FieldTableBuilder&) {});
+  emit_connection_event(*this, LifecycleEvent::Kind::kConnectionClosed, created_at_);
   return loops;
 }
 

@@ -79,7 +79,8 @@ void emit_parameter_events(Turn& turn, const config::Catalog& before,
         const config::ParameterDefinition& it = fresh == nullptr ? *old : *fresh;
         FieldTableBuilder fields;
         if (!it.vhost.empty()) fields.string("vhost", it.vhost);
-        fields.string("component", it.component).string("name", it.name);
+        fields.string("component", it.component.empty() ? "global" : it.component)
+            .string("name", it.name);
         turn.emit_final({fresh == nullptr ? kParameterCleared : kParameterSet, fields.take()});
       });
 }
@@ -97,14 +98,27 @@ void emit_limits_event(Turn& turn, const config::VhostLimits& before,
       {limits == config::VhostLimits() ? kVhostLimitsCleared : kVhostLimitsSet, fields.take()});
 }
 
+std::string new_vhost_fields(const config::VhostDefinition& vhost) {
+  std::string tags;
+  for (const std::string& tag : vhost.tags) protocol::append_array_string(tags, tag);
+  FieldTableBuilder fields;
+  fields.string("description", vhost.description).array("tags", tags);
+  fields.string("default_queue_type",
+                vhost.default_queue_type.empty() ? "undefined" : vhost.default_queue_type);
+  const std::string metadata(fields.bytes());
+  fields.string("name", vhost.name).table("metadata", metadata).boolean("tracing", vhost.tracing);
+  return fields.boolean("protected_from_deletion", vhost.protected_from_deletion).take();
+}
+
 }  // namespace
 
 void emit_queue_created(Turn& turn, const Vhost& vhost, const std::string& name,
                         const QueueRecord& queue) {
   if (!turn.wants_events()) return;
+  FieldTableBuilder fields;
+  if (queue.exclusive) fields.int64("owner_id", static_cast<std::int64_t>(queue.owner.value));
   turn.emit({LifecycleEvent::Kind::kQueueCreated,
-             FieldTableBuilder()
-                 .string("vhost", vhost.name)
+             fields.string("vhost", vhost.name)
                  .string("name", name)
                  .boolean("durable", queue.durable)
                  .boolean("exclusive", queue.exclusive)
@@ -115,17 +129,21 @@ void emit_queue_created(Turn& turn, const Vhost& vhost, const std::string& name,
 }
 
 void emit_queue_deleted(Turn& turn, const Vhost& vhost, const std::string& name,
-                        const std::vector<exchange::Binding>& bindings) {
+                        config::QueueType type, const std::vector<exchange::Binding>& bindings) {
   if (!turn.wants_events()) return;
   for (const exchange::Binding& binding : bindings)
     turn.emit_final(binding_event(LifecycleEvent::Kind::kBindingDeleted, vhost, binding));
-  turn.emit_final({LifecycleEvent::Kind::kQueueDeleted,
-                   FieldTableBuilder().string("vhost", vhost.name).string("name", name).take()});
+  turn.emit_final({LifecycleEvent::Kind::kQueueDeleted, FieldTableBuilder()
+                                                            .string("vhost", vhost.name)
+                                                            .string("name", name)
+                                                            .string("type", type_module(type))
+                                                            .take()});
 }
 
 void emit_exchange_event(Turn& turn, LifecycleEvent::Kind kind, const Vhost& vhost,
                          const ExchangeRecord& exchange) {
   if (!turn.wants_events()) return;
+  const config::AppliedPolicies& policies = exchange.policy.policies;
   turn.emit({kind, FieldTableBuilder()
                        .string("vhost", vhost.name)
                        .string("name", exchange.spec.name)
@@ -134,6 +152,7 @@ void emit_exchange_event(Turn& turn, LifecycleEvent::Kind kind, const Vhost& vho
                        .boolean("auto_delete", exchange.auto_delete)
                        .boolean("internal", exchange.spec.internal)
                        .table("arguments", exchange.spec.arguments)
+                       .string("policy", policies.empty() ? "" : policies.front()->name)
                        .take()});
 }
 
@@ -145,13 +164,12 @@ void emit_binding_event(Turn& turn, LifecycleEvent::Kind kind, const Vhost& vhos
 void emit_catalog_events(Turn& turn, const config::Catalog& before, const config::Catalog& after) {
   if (!turn.wants_events()) return;
   using enum LifecycleEvent::Kind;
-  each_difference(before.vhosts, after.vhosts,
-                  [&](const auto& key, const auto* old, const auto* fresh) {
-                    if (old != nullptr && fresh != nullptr)
-                      return emit_limits_event(turn, old->limits, *fresh);
-                    turn.emit_final({fresh == nullptr ? kVhostDeleted : kVhostCreated,
-                                     FieldTableBuilder().string("name", key[0]).take()});
-                  });
+  each_difference(
+      before.vhosts, after.vhosts, [&](const auto& key, const auto* old, const auto* fresh) {
+        if (old != nullptr && fresh != nullptr) return emit_limits_event(turn, old->limits, *fresh);
+        if (fresh != nullptr) return turn.emit_final({kVhostCreated, new_vhost_fields(*fresh)});
+        turn.emit_final({kVhostDeleted, FieldTableBuilder().string("name", key[0]).take()});
+      });
   emit_user_events(turn, before, after);
   emit_permission_events(turn, before, after);
   emit_parameter_events(turn, before, after);

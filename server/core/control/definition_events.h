@@ -13,7 +13,7 @@ void emit_queue_created(Turn& turn, const Vhost& vhost, const std::string& name,
                         const QueueRecord& queue);
 // Also emits the deletion of the queue's bindings. A rollback does not bring a queue back.
 void emit_queue_deleted(Turn& turn, const Vhost& vhost, const std::string& name,
-                        const std::vector<exchange::Binding>& bindings);
+                        config::QueueType type, const std::vector<exchange::Binding>& bindings);
 void emit_exchange_event(Turn& turn, LifecycleEvent::Kind kind, const Vhost& vhost,
                          const ExchangeRecord& exchange);
 void emit_binding_event(Turn& turn, LifecycleEvent::Kind kind, const Vhost& vhost,

@@ -222,10 +222,11 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   control.homes.release(record.id);
   ++control.churn[NodeCount::kQueueDeleted];
   const bool is_visible = !record.from_arguments.delays && !is_key_queue(name);
+  const config::QueueType type = record.from_arguments.type;
   vhost.queues.erase(name);
   control.turn.changed(vhost);
   std::vector<exchange::Binding> bindings = vhost.routes.remove_queue(name);
-  if (is_visible) emit_queue_deleted(control.turn, vhost, name, bindings);
+  if (is_visible) emit_queue_deleted(control.turn, vhost, name, type, bindings);
   if (mqtt::client_of_session(name)) mqtt::note_gone(control, vhost, name);
   return bindings;
 }

@@ -21,19 +21,31 @@ std::string_view rabbitmq_header_name(const LifecycleEvent& event, std::string_v
     if (field == "destination_type") return "destination_kind";
   }
   if (field == "client_name") return "user_provided_name";
-  const bool is_replaced = field == "connection" || field == "connection_id" || field == "channel";
+  const bool is_replaced = field == "connection" || field == "connection_id" ||
+                           field == "channel" || field == "owner_id";
   return is_replaced || field.starts_with("password_") || field == "tags_changed" ? "" : field;
 }
 
 // RabbitMQ identifies connections and channels by Erlang process ids, which consumers only compare.
+std::string event_pid(const std::string& node, std::int64_t connection, std::int64_t channel) {
+  return fmt::format("<{}.{}.{}>", node, connection, channel);
+}
+
+void add_queue_placement(const LifecycleEvent& event, const std::string& node,
+                         protocol::FieldTableBuilder& headers) {
+  const auto owner = event_field(event, "owner_id").integer();
+  headers.string("owner_pid", owner ? event_pid(node, *owner, 0) : "");
+  std::string members;
+  protocol::append_array_string(members, node);
+  headers.string("leader", node).array("members", members);
+}
+
 void add_client_ids(const LifecycleEvent& event, const std::string& node,
                     protocol::FieldTableBuilder& headers) {
   const std::int64_t id = event_field(event, "connection_id").integer().value_or(0);
   const std::int64_t number = event_field(event, "channel").integer().value_or(0);
   const std::string_view name = event_field(event, "connection").payload;
-  const auto pid = [&](std::int64_t channel) {
-    return fmt::format("<{}.{}.{}>", node, id, channel);
-  };
+  const auto pid = [&](std::int64_t channel) { return event_pid(node, id, channel); };
   if (event.name().starts_with("connection.")) {
     headers.string("pid", pid(0)).string("name", name);
   } else if (event.name().starts_with("channel.")) {
@@ -77,6 +89,12 @@ std::string rabbitmq_event_headers(const LifecycleEvent& event, const std::strin
   }
   if (truncated) headers.boolean("truncated", true);
   if (event.name().starts_with("binding.")) headers.string("source_kind", "exchange");
+  using enum LifecycleEvent::Kind;
+  if (event.kind == kQueueCreated) add_queue_placement(event, node, headers);
+  // Its consumers have been cancelled before, and have events of their own.
+  if (event.kind == kChannelClosed) headers.int64("consumer_count", 0);
+  if (event.kind == kVhostCreated)
+    headers.table("cluster_state", protocol::FieldTableBuilder().string(node, "running").bytes());
   std::string_view actor = event.actor;
   if (fields.find("connection_id")) {
     add_client_ids(event, node, headers);

@@ -35,16 +35,21 @@ Session::Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transpo
     fsm_.allow_secret_bytes(static_cast<std::uint32_t>(Token::kBytesMax));
 }
 
+void Session::describe_handshake(ConnectionState* state) const {
+  loop_->assert_home();
+  state->protocol = kAmqp091;
+  state->mechanism = handshake_.mechanism();
+  state->client_properties = fsm_.client_properties().bytes();
+  state->frame_max = fsm_.frame_max();
+  state->channel_max = fsm_.channel_max();
+  state->heartbeat_s = fsm_.heartbeat_s();
+}
+
 std::optional<ConnectionState> Session::report() {
   loop_->assert_home();
   if (!is_open()) return std::nullopt;
   ConnectionState state = report_common();
-  state.protocol = kAmqp091;
-  state.mechanism = handshake_.mechanism();
-  state.client_properties = fsm_.client_properties().bytes();
-  state.frame_max = fsm_.frame_max();
-  state.channel_max = fsm_.channel_max();
-  state.heartbeat_s = fsm_.heartbeat_s();
+  describe_handshake(&state);
   state.channels = channels_.report();
   return state;
 }

@@ -40,6 +40,7 @@ class Session final : public SocketConnection {
   void fail(ChannelId channel, protocol::AmqpError error);
 
   void close_by_server(const protocol::AmqpError& error) override;
+  void describe_handshake(ConnectionState* state) const override;
   std::optional<ConnectionState> report() override;
   std::vector<ConsumerState> consumers() const override { return channels_.consumers(); }
   ClientConsumers* consumers_of(const ChannelAddress& address) override;

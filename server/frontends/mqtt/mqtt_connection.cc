@@ -190,17 +190,22 @@ void MqttConnection::write_collected() {
   if (ledger_) ledger_->flush();
 }
 
+void MqttConnection::describe_handshake(ConnectionState* state) const {
+  loop_->assert_home();
+  state->protocol = client_protocol();
+  state->client_properties = protocol::FieldTableBuilder()
+                                 .string("client_id", client_id())
+                                 .string("connection_name", client_id())
+                                 .take();
+  state->frame_max = packet_max();
+  state->heartbeat_s = agreed_.keep_alive_s;
+}
+
 std::optional<ConnectionState> MqttConnection::report() {
   loop_->assert_home();
   if (stage_ != Stage::kConnected) return std::nullopt;
   ConnectionState state = report_common();
-  state.protocol = client_protocol();
-  state.client_properties = protocol::FieldTableBuilder()
-                                .string("client_id", client_id())
-                                .string("connection_name", client_id())
-                                .take();
-  state.frame_max = packet_max();
-  state.heartbeat_s = agreed_.keep_alive_s;
+  describe_handshake(&state);
   ChannelState& only = state.channels.emplace_back();
   if (inbound_) inbound_->report(&only);
   channel_.report(&only);

@@ -50,6 +50,7 @@ class MqttConnection final : public SocketConnection {
   ~MqttConnection() override;
 
   void close_by_server(const protocol::AmqpError& error) override;
+  void describe_handshake(ConnectionState* state) const override;
   std::optional<ConnectionState> report() override;
   std::vector<ConsumerState> consumers() const override { return channel_.states(); }
   ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) override { return &channel_; }
