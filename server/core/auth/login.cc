@@ -123,7 +123,7 @@ std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identi
     return users.service ? std::make_shared<ServiceRights>(users.service, user, vhost, client_id)
                          : nullptr;
   }
-  const auto rights = std::make_shared<ScopeRights>(user.scopes, vhost);
+  const auto rights = std::make_shared<ScopeRights>(user.scopes, vhost, client_id);
   return rights->empty() ? nullptr : rights;
 }
 

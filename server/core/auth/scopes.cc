@@ -41,7 +41,13 @@ void expand_in_scope(std::string& scope, std::string_view name, std::string_view
   boost::replace_all(scope, fmt::format("{{{}}}", name), percent_encode(value));
 }
 
-ScopeRights::ScopeRights(const std::vector<std::string>& scopes, const std::string& vhost) {
+ScopeRights::ScopeRights(const std::vector<std::string>& scopes, const std::string& vhost,
+                         std::string_view client_id) {
+  const auto pattern_of = [client_id](std::string_view part) {
+    std::string expanded(part);
+    if (!client_id.empty()) expand_in_scope(expanded, "client_id", client_id);
+    return wildcard_of(expanded);
+  };
   constexpr auto kVerbs = std::to_array<std::string_view>({"configure", "write", "read"});
   for (std::string scope : scopes) {
     expand_in_scope(scope, "vhost", vhost);
@@ -53,8 +59,11 @@ ScopeRights::ScopeRights(const std::vector<std::string>& scopes, const std::stri
     if (known == kVerbs.end() || slashes < 1 || slashes > 2 ||
         !fits_wildcard(wildcard_of(vhosts), vhost))
       continue;
-    grants_.push_back({static_cast<config::Access>(known - kVerbs.begin()), wildcard_of(name),
-                       slashes == 2 ? wildcard_of(key) : Wildcard()});
+    // A read scope is applied to binding keys, in which such an id would stand for all clients.
+    const bool is_unsafe = verb == "read" && key.find("{client_id}") != key.npos &&
+                           client_id.find_first_of("*+#") != client_id.npos;
+    grants_.push_back({static_cast<config::Access>(known - kVerbs.begin()), pattern_of(name),
+                       slashes == 2 && !is_unsafe ? pattern_of(key) : Wildcard()});
   }
 }
 

@@ -13,7 +13,9 @@ namespace leveret::server {
 // KEY allows no routing key of a topic exchange. Immutable.
 class ScopeRights final : public config::Rights {
  public:
-  ScopeRights(const std::vector<std::string>& scopes, const std::string& vhost);
+  // Unless `client_id` is empty, it replaces {client_id} in NAME and KEY.
+  ScopeRights(const std::vector<std::string>& scopes, const std::string& vhost,
+              std::string_view client_id = "");
 
   // True if no scope names the vhost. The user may then not open it.
   bool empty() const { return grants_.empty(); }

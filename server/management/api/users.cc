@@ -8,6 +8,7 @@
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/connections.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/generated_passwords.h"
 
 // Users, their limits and their permissions.
 
@@ -180,6 +181,7 @@ Endpoints user_endpoints() {
       {"PUT", "users/:user", kAdmin, put_user},
       {"DELETE", "users/:user", kAdmin, delete_users},
       {"POST", "users/bulk-delete", kAdmin, delete_users},
+      {"POST", "users/generate-passwords", kAdmin, generate_passwords},
       read_only({"POST", "users/:user/may", kAdmin, try_permission}),
       read_only({"POST", "users/:user/authenticate", kAdmin, authenticate_user}),
       {"GET", "user-limits/:user?", kAdmin,

@@ -70,6 +70,15 @@ void add_open_guest(std::vector<Finding>& all, const BrokerContext& node,
     all.push_back(setup_finding(Severity::kWarning, "guest_open", "node", {"", node.name}, {}));
 }
 
+void add_login_queue(std::vector<Finding>& all, const BrokerContext& node) {
+  // Fewer logins cause a wait of only a second or two.
+  constexpr std::uint64_t kLoginsMin = 20;
+  const PasswordChecks::Load load = node.users.get()->services->passwords.load();
+  if (load.waiting + load.dropped < kLoginsMin) return;
+  all.push_back(setup_finding(Severity::kWarning, "login_queue", "node", {"", node.name},
+                              {{"n", load.waiting + load.dropped}, {"limit", load.parallel}}));
+}
+
 void add_findings_of_loading(std::vector<Finding>& all, const BrokerContext& node) {
   if (const std::string& name = node.started_with.cluster_name;
       !name.empty() && name != node.cluster_name()) {
@@ -245,6 +254,7 @@ void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node, co
   const auto catalog = node.registry.in_force();
   add_closed_ports(all, node);
   add_open_guest(all, node, *catalog);
+  add_login_queue(all, node);
   add_findings_of_loading(all, node);
   add_skipped_classic_queues(all, node, catalog->policies);
   add_skipped_classic_queues(all, node, catalog->operator_policies);

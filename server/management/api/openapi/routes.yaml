@@ -248,6 +248,14 @@ Users and permissions:
       limits: Limits
   DELETE /api/users/{user}: {summary: Delete a user and close the user's connections, 204: empty}
   POST /api/users/bulk-delete: {summary: Delete several users, body: {users: "string[]!"}, 204: empty}
+  POST /api/users/generate-passwords:
+    summary: Create users with random passwords
+    description: The passwords are shown only in this response. They get a fast hash. If one user is refused, nothing changes.
+    body:
+      users: string[]! Up to 10,000 names.
+      like: string New users get the permissions, topic permissions and limits of this user, but not its tags.
+      replace: boolean=false Gives an existing user a new password, instead of refusing it.
+    200: GeneratedPasswords
   POST /api/users/{user}/authenticate: {summary: Test a password, body: {password: string!}, 200: PasswordCheck}
   POST /api/users/{user}/may:
     summary: Test a permission of one of the broker's own users

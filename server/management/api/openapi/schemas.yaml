@@ -430,6 +430,7 @@ User:
   declared_in: &declared string With `explain`, the configuration file that declares the object. Only that file can change it.
 Permission: {vhost: string, user: string, configure: string, write: string, read: string, declared_in: *declared}
 TopicPermission: {vhost: string, user: string, exchange: string, write: string, read: string, declared_in: *declared}
+GeneratedPasswords: {users: [{name: string, password: string}]}
 PasswordCheck: {authenticated: boolean}
 PermissionCheck:
   allowed: boolean

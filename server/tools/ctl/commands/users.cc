@@ -1,5 +1,7 @@
 #include <iostream>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "config/model/password.h"
 #include "server/tools/ctl/commands/groups.h"
@@ -33,6 +35,23 @@ void change_password(const Invocation& call) {
     out.field("password", call.words[0] == "clear_password" ? "" : read_password(call))
         .field("tags", user.words("tags"));
   });
+}
+
+void generate_passwords(const Invocation& call) {
+  std::vector<std::string> names(call.words.begin() + 1, call.words.end());
+  for (std::string line; call.words.size() == 1 && std::getline(std::cin, line);) {
+    if (line.ends_with('\r')) line.pop_back();
+    if (!line.empty()) names.push_back(line);
+  }
+  if (names.empty())
+    throw Failure(EX_USAGE, "Give the user names as arguments or on standard input.");
+  const std::string body = server::json_object([&](JsonWriter& out) {
+    out.field("users", names).field("replace", call.has("replace"));
+    if (call.has("like")) out.field("like", call.option("like"));
+  });
+  const JsonFields answer =
+      JsonFields::parse(call.ask("POST", "users/generate-passwords", body).body);
+  print_table(call, {"user=name", "password"}, answer.objects("users"));
 }
 
 void print_password_hash(const Invocation& call) {
@@ -137,6 +156,16 @@ CommandGroup user_commands() {
        .example = "add_user app < password.txt",
        .announcement = R"(Adding user "{1}")",
        .run = add_user},
+      {.usage = "generate_passwords [USER...]",
+       .summary = "Create users with random passwords",
+       .description =
+           "Without USER, it reads up to 10,000 names from standard input, one on each line. The "
+           "passwords are printed only once. They get a fast hash, so that many devices can log in "
+           "at once.",
+       .example = "generate_passwords --like device < names.txt > passwords.tsv",
+       .options = {{"like", "USER", "Give new users the permissions and limits of this user."},
+                   {"replace", "", "Give existing users new passwords, instead of failing."}},
+       .run = generate_passwords},
       {.usage = "delete_user USER",
        .summary = "Delete a user",
        .description = "Also deletes the user's permissions.",

@@ -4,8 +4,10 @@
 #include <memory>
 #include <string>
 
+#include "config/model/password.h"
 #include "config/yaml/yaml_loader.h"
 #include "server/runtime/loop/system_clock.h"
+#include "tests/sim/sim_clock.h"
 
 namespace leveret::server {
 namespace {
@@ -35,6 +37,26 @@ TEST(Login, RepeatedFailuresWaitLongerAndLongerAndNobodyElseDoes) {
   EXPECT_EQ(attempts.note(kAmqp, "there", "app", true), 0);
   EXPECT_EQ(attempts.note(kAmqp, "here", "app", true), 200);
   EXPECT_EQ(attempts.note(kAmqp, "here", "app", true), 0);
+}
+
+TEST(PasswordChecks, TakeARetryForAGuessOnlyIfItHasAnotherPassword) {
+  sim::SimClock clock;
+  PasswordChecks checks(clock, 2);
+  const config::UserDefinition user{"app", config::hash_password("right"), "", {}, {}};
+  const auto give_up = [&](const char* host, const char* password) {
+    EXPECT_THROW(checks.verify(user, password, {host, [] { return true; }}), LoginBusy);
+  };
+  // Only first tries are counted.
+  for (const char* password : {"right", "right", "right"}) give_up("device", password);
+  EXPECT_EQ(checks.load().dropped, 3U);
+  for (const char* password : {"wrong", "right", "right"}) give_up("guesser", password);
+  EXPECT_EQ(checks.load().dropped, 4U);
+
+  EXPECT_TRUE(checks.verify(user, "right", {"elsewhere"}));
+  EXPECT_TRUE(checks.remembered(user, "right", "device").value_or(false));
+  EXPECT_FALSE(checks.remembered(user, "right", "guesser").has_value());
+  clock.advance(300'000);
+  EXPECT_EQ(checks.load().dropped, 0U);
 }
 
 }  // namespace
