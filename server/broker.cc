@@ -94,6 +94,21 @@ void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsag
   loop.add_part<LoopConnections>(loop);
 }
 
+void update_retained_vhosts(RetainedStore& store, const config::Catalog& before,
+                            const config::Catalog& in_force) {
+  // At the start, the store may have a vhost whose deletion was interrupted.
+  bool may_have_deleted = before.vhosts.empty();
+  each_difference(before.vhosts, in_force.vhosts,
+                  [&](const auto& key, const auto* old, const auto* fresh) {
+                    if (old == nullptr) store.add_vhost(key[0]);
+                    may_have_deleted |= fresh == nullptr;
+                  });
+  if (!may_have_deleted) return;
+  std::set<std::string> names;
+  for (const auto& [key, vhost] : in_force.vhosts) names.insert(names.end(), vhost.name);
+  store.set_vhosts(names);
+}
+
 }  // namespace
 
 Broker::Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock,
@@ -375,9 +390,7 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
                     credentials_.amqp && credentials_.amqp->settings().login_from ==
                                              config::TlsSettings::LoginFrom::kSubject};
   if (node_->cluster_name() != announced_cluster_name_) publish_settings();
-  std::set<std::string> vhosts;
-  for (const auto& [key, vhost] : in_force.vhosts) vhosts.insert(vhost.name);
-  retained_store_of(loops_).set_vhosts(vhosts);
+  update_retained_vhosts(retained_store_of(loops_), before, in_force);
   node_->users.set(users);
   if (config::publish_limits_differ(before, in_force)) {
     publish_rates_ =
