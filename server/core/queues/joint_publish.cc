@@ -1,5 +1,6 @@
 #include "server/core/queues/joint_publish.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/publishing.h"
 #include "server/core/queues/queue_host.h"
+#include "server/core/queues/queues_by_loop.h"
 #include "server/core/queues/stored_keys.h"
 #include "server/runtime/loop/ask.h"
 #include "server/runtime/loop/loop.h"
@@ -26,6 +28,7 @@ using Targets = std::vector<queue::store::MessageTarget>;
 // what never changes.
 struct Joint {
   queue::MessageRef message;
+  QueuesByLoop queues;
   // Empty: all queues take it.
   std::function<bool(const QueueHost&)> takes;
   // A dead letter's: its own record must be there before the one that moves it.
@@ -34,7 +37,7 @@ struct Joint {
   std::function<void(Loop&, const Joint&)> finish;
   std::function<void()> durable;  // a dead letter's
   std::size_t loops_left = 0;
-  std::map<std::uint16_t, Targets> held;  // by loop
+  std::map<std::uint16_t, Targets> held;  // by loop, until release()
   WhenFull when_full = WhenFull::kRefuse;
   bool is_unconfirmed = false;  // a publish whose client is not told of a refusal
   LetterOutcome outcome;
@@ -58,7 +61,10 @@ struct Joint {
     return claims && !keys_placed && accepted && stored && claims->has_key_queue();
   }
   Targets all() const {
+    std::size_t count = 0;
+    for (const auto& [index, part] : held) count += part.size();
     Targets targets;
+    targets.reserve(count);
     for (const auto& [index, part] : held) targets.insert(targets.end(), part.begin(), part.end());
     return targets;
   }
@@ -133,13 +139,15 @@ Part publish_key_here(Loop& loop, const QueueId& key_queue, const queue::Message
   return part;
 }
 
-void release(Loop& loop, const Joint& joint) {
-  for (const auto& [index, targets] : joint.held) {
+void release(Loop& loop, Joint& joint) {
+  for (auto& [index, targets] : joint.held) {
     if (index == loop.index()) {
       store_of(loop).release(targets);
     } else {
       // This mail leaves the loop behind the record.
-      loop.send(index, Task([targets = targets](Loop& home) { store_of(home).release(targets); }));
+      loop.send(index, Task([targets = std::move(targets)](Loop& home) {
+                  store_of(home).release(targets);
+                }));
     }
   }
 }
@@ -199,7 +207,11 @@ void take(Loop& loop, const std::shared_ptr<Joint>& joint, std::uint16_t index, 
   if (part.held_back) joint->held_back = std::move(part.held_back);
   if (!part.targets.empty()) {
     Targets& held = joint->held[index];
-    held.insert(held.end(), part.targets.begin(), part.targets.end());
+    if (held.empty()) {
+      held = std::move(part.targets);
+    } else {
+      held.insert(held.end(), part.targets.begin(), part.targets.end());
+    }
   }
   if (--joint->loops_left > 0) return;
   if (joint->lacks_keys() && !joint->other_record) return place_keys(loop, joint);
@@ -220,22 +232,20 @@ void take(Loop& loop, const std::shared_ptr<Joint>& joint, std::uint16_t index, 
   complete();
 }
 
-// Gives the message to these queues of `home`, and answers with the places that it has got.
-void place(Loop& home, const std::shared_ptr<Joint>& joint, const std::vector<QueueId>& queues,
-           const Reply<Part>& reply) {
+// Gives the message to its queues on `home`, and answers with the places that it has got.
+void place(Loop& home, const std::shared_ptr<Joint>& joint, const Reply<Part>& reply) {
+  const std::vector<QueueId>& queues = joint->queues[home.index()];
   if (joint->source) {
     // The record takes a dead letter out of the queue where it died, so the letter must not go down
     // with the one that it comes to. Clients' messages are not confirmed before that is decided.
     for (const QueueId& id : queues) {
       QueueHost* host = queues_of(home).find(id);
       if (host == nullptr || !host->is_leaving()) continue;
-      return host->when_decided(
-          [&home, joint, queues, reply] { place(home, joint, queues, reply); });
+      return host->when_decided([&home, joint, reply] { place(home, joint, reply); });
     }
     WaitingQueues& waiting = queues_of(home).waiting_queues();
     if (joint->when_full == WhenFull::kWait && !waiting.prepare(queues, *joint->message))
-      return waiting.defer(queues,
-                           [&home, joint, queues, reply] { place(home, joint, queues, reply); });
+      return waiting.defer(queues, [&home, joint, reply] { place(home, joint, reply); });
   }
   if (!joint->claims) return reply(home, publish_here(home, *joint, queues));
   // A message that dies at once must stay in the record with its keys. Its dead letter would
@@ -246,21 +256,22 @@ void place(Loop& home, const std::shared_ptr<Joint>& joint, const std::vector<Qu
 }
 
 void start(Loop& loop, const std::shared_ptr<Joint>& joint, const std::vector<QueueId>& queues) {
-  std::map<std::uint16_t, std::vector<QueueId>> by_loop;
-  for (const QueueId& id : queues) by_loop[id.loop].push_back(id);
-  joint->loops_left = by_loop.size();
+  joint->queues = group_by_loop(queues, loop.loops().count());
+  joint->loops_left = static_cast<std::size_t>(
+      std::ranges::count_if(joint->queues, [](const auto& ids) { return !ids.empty(); }));
   joint->has_one_queue = queues.size() == 1;
   if (joint->claims) joint->claiming = queues_of(loop).duplicate_confirms().claiming().begin();
-  for (auto& [index, ids] : by_loop) {
+  for (std::uint16_t index = 0; index < loop.loops().count(); ++index) {
+    if (joint->queues[index].empty()) continue;
     const auto placed = [joint, home = index](Loop& back, Part part) {
       take(back, joint, home, std::move(part));
     };
     if (index == loop.index()) {
-      place(loop, joint, ids, placed);
+      place(loop, joint, placed);
       continue;
     }
-    const auto question = [joint, ids = std::move(ids)](Loop& home, const Reply<Part>& reply) {
-      place(home, joint, ids, reply);
+    const auto question = [joint](Loop& home, const Reply<Part>& reply) {
+      place(home, joint, reply);
     };
     ask<Part>(loop, index, question, placed);
   }
@@ -295,9 +306,6 @@ std::uint64_t publish_jointly(Loop& loop, const JointPublish& publish,
   joint->message = publish.message;
   joint->claims = publish.claims;
   joint->is_unconfirmed = publish.publish_seq == 0;
-  // Each queue holds a place until the record is written. For a small message with a wide fan-out,
-  // these places take far more memory than the message.
-  constexpr std::uint64_t kBytesPerPlace = 64;
   const std::uint64_t bytes = publish.message->footprint() + queues.size() * kBytesPerPlace;
   joint->finish = [from = publish.from, seq = publish.publish_seq, bytes](Loop& home,
                                                                           const Joint& done) {

@@ -1,6 +1,8 @@
 #include "server/core/queues/publishing.h"
 
 #include <algorithm>
+#include <array>
+#include <utility>
 
 #include "exchange/route_tables.h"
 #include "queue/store/open_record.h"
@@ -9,6 +11,7 @@
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/joint_publish.h"
 #include "server/core/queues/paging.h"
+#include "server/core/queues/queues_by_loop.h"
 
 namespace leveret::server {
 namespace {
@@ -24,6 +27,46 @@ Lag lag_of(Loop& loop, QueueHost& host, const queue::Message& message, bool is_s
   return host.delivers(loop.now()) ? Lag::kQuick : Lag::kSlow;
 }
 
+// Gives another loop's message to these queues of `home`, and sends one answer for all of them.
+template <typename QueueIds>
+void publish_and_answer(Loop& home, const queue::MessageRef& message, const QueueIds& queues,
+                        PublishedMail answer) {
+  bool awaits_original = false;
+  queue::store::OpenRecord record(store_of(home), message);
+  for (const QueueId& id : queues) {
+    QueueHost* host = queues_of(home).find(id);
+    if (host == nullptr) {
+      queues_of(home).discard_for_deleted_queue();
+      continue;
+    }
+    awaits_original |= host->has_unwritten_original();
+    if (host->publish(message)) continue;
+    answer.accepted = false;
+    if (answer.publish_seq == 0) discard_refused(*host);
+  }
+  if (record.close() && answer.publish_seq != 0)
+    return confirm_when_durable(home, answer, awaits_original);
+  home.send(answer.to.loop, answer);
+}
+
+// Sends the message once to each other loop that has some of the queues.
+Published send_to_each_loop(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
+                            const queue::MessageRef& message, const std::vector<QueueId>& queues) {
+  Published published;
+  for (std::vector<QueueId>& group : group_by_loop(queues, loop.loops().count())) {
+    if (group.empty() || group.front().loop == loop.index()) continue;
+    const std::uint16_t to = group.front().loop;
+    const PublishedMail answer{from, seq, true,
+                               message->footprint() + group.size() * kBytesPerPlace};
+    loop.send(to, Task([message, ids = std::move(group), answer](Loop& home) {
+                publish_and_answer(home, message, ids, answer);
+              }));
+    published.bytes_under_way += answer.bytes;
+    if (seq != 0) ++published.outcomes;
+  }
+  return published;
+}
+
 }  // namespace
 
 Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
@@ -32,16 +75,23 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
   if (queues.empty()) return {};
   const std::uint32_t outcome = seq == 0 ? 0 : 1;
   const auto is_remote = [&loop](const QueueId& id) { return id.loop != loop.index(); };
-  if (queues.size() > 1 && std::any_of(queues.begin(), queues.end(), is_remote) &&
-      (message->persistent() || (routes != nullptr && routes->any_stores_all(queues)))) {
-    return {.bytes_under_way = publish_jointly(loop, {from, seq, message}, queues),
-            .outcomes = outcome};
-  }
   Published published;
+  bool is_grouped = false;
+  if (queues.size() > 1 && std::any_of(queues.begin(), queues.end(), is_remote)) {
+    if (message->persistent() || (routes != nullptr && routes->any_stores_all(queues))) {
+      return {.bytes_under_way = publish_jointly(loop, {from, seq, message}, queues),
+              .outcomes = outcome};
+    }
+    // A group allocates memory and a PublishMail does not, so small groups would save nothing.
+    constexpr std::size_t kGroupSizeMin = 4;
+    is_grouped = queues.size() >= kGroupSizeMin * loop.loops().count();
+    if (is_grouped) published = send_to_each_loop(loop, from, seq, message, queues);
+  }
   bool awaits_original = false;
   queue::store::OpenRecord record(store_of(loop), message);
   for (const QueueId& id : queues) {
     if (is_remote(id)) {
+      if (is_grouped) continue;
       loop.send(id.loop, PublishMail{from, seq, message, id});
       published.bytes_under_way += message->footprint();
       published.outcomes += outcome;
@@ -78,19 +128,8 @@ void confirm_when_durable(Loop& loop, const PublishedMail& mail, bool awaits_ori
 }
 
 void publish_from_mail(Loop& home, const PublishMail& mail) {
-  PublishedMail answer{mail.from, mail.publish_seq, true, mail.message->footprint()};
-  if (QueueHost* host = queues_of(home).find(mail.queue)) {
-    queue::store::OpenRecord record(store_of(home), mail.message);
-    const bool awaits_original = host->has_unwritten_original();
-    answer.accepted = host->publish(mail.message);
-    if (!answer.accepted && mail.publish_seq == 0) discard_refused(*host);
-    if (record.close() && mail.publish_seq != 0) {
-      return confirm_when_durable(home, answer, awaits_original);
-    }
-  } else {
-    queues_of(home).discard_for_deleted_queue();
-  }
-  home.send(mail.from.loop, answer);
+  publish_and_answer(home, mail.message, std::array{mail.queue},
+                     {mail.from, mail.publish_seq, true, mail.message->footprint()});
 }
 
 }  // namespace leveret::server
