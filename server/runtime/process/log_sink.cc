@@ -63,7 +63,7 @@ LogSink::~LogSink() {
     const Lock lock(mutex_);
     ending_ = true;
   }
-  work_.notify_one();
+  work_.ring();
   thread_.join();
   if (next_descriptor_ >= 0) ::close(next_descriptor_);
   if (descriptor_ != STDOUT_FILENO) ::close(descriptor_);
@@ -80,7 +80,7 @@ void LogSink::open(const std::string& file) {
     if (next_descriptor_ >= 0) ::close(next_descriptor_);
     next_descriptor_ = descriptor;
   }
-  work_.notify_one();
+  work_.ring();
 }
 
 void LogSink::reopen() {
@@ -88,7 +88,7 @@ void LogSink::reopen() {
     const Lock lock(mutex_);
     reopen_ = !file_.empty();
   }
-  work_.notify_one();
+  work_.ring();
 }
 
 bool LogSink::wait_written(std::chrono::milliseconds timeout) {
@@ -103,10 +103,12 @@ void LogSink::log(const spdlog::details::log_msg& message) {
     spdlog::memory_buf_t line;
     formatter_->format(message, line);
     if (waiting_.size() + line.size() > kWaitingMax) drop_oldest();
+    const bool has_rung = !waiting_.empty();
     waiting_.append(line.data(), line.size());
     logged_.fetch_add(1);
+    if (has_rung) return;
   }
-  work_.notify_one();
+  work_.ring();
 }
 
 void LogSink::set_pattern(const std::string& pattern) {
@@ -126,12 +128,21 @@ void LogSink::drop_oldest() {
   waiting_.erase(0, size);
 }
 
+void LogSink::await_work(std::chrono::steady_clock::time_point until, bool for_lines) {
+  while (std::chrono::steady_clock::now() < until) {
+    work_.clear();
+    {
+      const Lock lock(mutex_);
+      if ((for_lines && !waiting_.empty()) || reopen_ || next_descriptor_ >= 0 || ending_) return;
+    }
+    work_.wait_until(until);
+  }
+}
+
 void LogSink::run() {
-  Lock lock(mutex_);
   while (true) {
-    work_.wait(lock.native(), [this]() LV_REQUIRES(mutex_) {
-      return !waiting_.empty() || reopen_ || next_descriptor_ >= 0 || ending_;
-    });
+    await_work(std::chrono::steady_clock::time_point::max(), /*for_lines=*/true);
+    Lock lock(mutex_);
     if (waiting_.empty() && ending_) return;
     const std::string text = std::exchange(waiting_, {});
     const std::uint64_t logged = logged_.load();
@@ -178,12 +189,9 @@ bool LogSink::wait_to_retry(int error) {
   } else if (!std::exchange(failing_, true)) {
     print_error("cannot write the log: " + describe_errno(error));
   }
+  if (!full_pipe) await_work(std::chrono::steady_clock::now() + kWriteRetry, /*for_lines=*/false);
   {
-    Lock lock(mutex_);
-    const auto wanted = [this]() LV_REQUIRES(mutex_) {
-      return reopen_ || next_descriptor_ >= 0 || ending_;
-    };
-    if (!full_pipe) work_.wait_for(lock.native(), kWriteRetry, wanted);
+    const Lock lock(mutex_);
     if (ending_) return false;
   }
   switch_files();

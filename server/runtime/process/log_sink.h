@@ -10,6 +10,7 @@
 #include <string_view>
 #include <thread>
 
+#include "protocol/base/doorbell.h"
 #include "protocol/base/mutex.h"
 
 namespace leveret::server {
@@ -54,6 +55,9 @@ class LogSink final : public spdlog::sinks::sink {
 
   // The thread's.
   void run();
+  // Sleeps until that time, or until the file is to change or the sink ends. `for_lines`: or until
+  // there is a line to write.
+  void await_work(std::chrono::steady_clock::time_point until, bool for_lines);
   // How many lines were given up.
   std::uint64_t write(std::string_view text);
   // False: it is no use to try again.
@@ -62,7 +66,7 @@ class LogSink final : public spdlog::sinks::sink {
   void open_again(const std::string& file);
 
   Mutex mutex_;
-  std::condition_variable work_;     // for the thread
+  Doorbell work_;                    // for the thread
   std::condition_variable written_;  // for those who wait for it
   std::unique_ptr<spdlog::formatter> formatter_ LV_GUARDED_BY(mutex_);
   std::string waiting_ LV_GUARDED_BY(mutex_);     // whole lines
