@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,10 @@ struct MqttSettings {
   bool certificate_login = false;
   bool disconnect_on_unauthorized = true;
   bool quorum_queues = false;  // the type of a persistent session's queue
+  // Whether a dot in a topic is an ordinary character. Empty: the data directory decides. The
+  // broker fills it in before connections see it.
+  std::optional<bool> literal_dots;
+  bool sparkplug = false;
   // Unacknowledged deliveries to one client, unless its Receive Maximum is lower.
   std::uint16_t prefetch = 128;
   // Unacknowledged QoS 1 and 2 publishes of one client.
@@ -36,7 +41,7 @@ struct MqttSettings {
   std::uint32_t session_expiry_max_s = 86400;  // UINT32_MAX: no limit
   std::uint32_t packet_max_before_login = 65536;
   std::uint32_t packet_max = 16U << 20;
-  std::uint32_t subscriptions_per_client = 1000;
+  std::uint32_t subscriptions_per_client = 100'000;
   // What the session of one client may hold. 0: no limit.
   std::uint64_t session_max_messages = 100'000;
   std::uint64_t session_max_bytes = 1ULL << 30;

@@ -86,6 +86,7 @@ struct RouteTables {
   // By the name of the queue of an MQTT session or shared subscription.
   StringMap<MqttFilters> mqtt_filters;
   std::uint64_t mqtt_revision = 0;  // The latest MqttFilters::revision().
+  int mqtt_dotted_filters = 0;      // See MqttBinding::has_literal_dot().
   // The number of exchanges that route as x-router.
   std::size_t routers = 0;
   // The number of exchanges that route as x-routing-slip.

@@ -16,6 +16,7 @@
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/control/control.h"
 #include "server/core/control/event_exchange.h"
+#include "server/core/control/file_origins.h"
 #include "server/core/control/key_queues.h"
 #include "server/core/control/load.h"
 #include "server/core/control/queue_deletion.h"
@@ -169,6 +170,13 @@ config::StoredDefinitions Broker::load_database() {
                                          source_.file.empty() ? configuration_.file : source_.file,
                                          std::bind_front(&Broker::publish_users, this));
   registry_->seed(configuration_, stored);
+  literal_dots_default_ = load_literal_dots(control(), stored, configuration_.settings,
+                                            !retained_store_of(loops_).usage().empty());
+  if (!literal_dots_default_ && !configuration_.settings.mqtt.literal_dots.has_value()) {
+    spdlog::info(
+        "dots in MQTT topics separate levels, as in the release that created this data; set "
+        "mqtt.literal_dots to true to deliver topics unchanged");
+  }
   return stored;
 }
 
@@ -343,10 +351,12 @@ void Broker::publish_alarm(const std::string& reason, bool memory_low) {
 }
 
 void Broker::publish_settings() {
+  config::Settings in_force = configuration_.settings;
+  in_force.mqtt.literal_dots = in_force.mqtt.literal_dots.value_or(literal_dots_default_);
   auto settings = std::make_shared<RuntimeSettings>();
   settings->limits = configuration_.settings.limits;
   settings->compatibility = configuration_.settings.compatibility;
-  settings->mqtt = configuration_.settings.mqtt;
+  settings->mqtt = in_force.mqtt;
   settings->stomp = configuration_.settings.stomp;
   settings->stamps = configuration_.settings.stamps;
   settings->memory = plan_memory(settings->limits, available_memory());
@@ -358,7 +368,7 @@ void Broker::publish_settings() {
   settings->offer.channel_max = settings->limits.channel_max;
   settings->offer.frame_max = settings->limits.frame_max;
   settings->offer.heartbeat_s = settings->limits.heartbeat_s;
-  node_->settings.set(configuration_.settings);
+  node_->settings.set(std::move(in_force));
   node_->configuration_findings.set(configuration_.findings);
   retained_store_of(loops_).set_limits(
       {settings->mqtt.retained_max_messages, settings->mqtt.retained_max_bytes});

@@ -121,6 +121,7 @@ class Broker {
   std::string alarm_reason_;
   bool hands_over_ = false;
   bool shut_down_in_order_ = false;     // and not cut short by a second signal
+  bool literal_dots_default_ = true;    // see load_literal_dots()
   std::string announced_cluster_name_;  // in connection.start
   // The loops are destroyed last, because the threads of the others post to them.
   Loops loops_;

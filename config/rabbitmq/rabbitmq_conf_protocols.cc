@@ -169,8 +169,8 @@ void convert_mqtt(ConfSettings& conf, YamlNode* root) {
   convert_anonymous(conf, "mqtt", root);
   convert_login_by_certificate(conf, "mqtt", root);
   conf_set(root, "mqtt.prefetch", conf_scalar("10", {}));
-  for (const char* key :
-       {"mqtt.vhost", "mqtt.exchange", "mqtt.prefetch", "mqtt.disconnect_on_unauthorized"}) {
+  for (const char* key : {"mqtt.vhost", "mqtt.exchange", "mqtt.prefetch",
+                          "mqtt.disconnect_on_unauthorized", "mqtt.sparkplug"}) {
     conf_copy(root, key, conf.take(key));
   }
   conf_copy(root, "mqtt.topic_alias_max", conf.take("mqtt.topic_alias_maximum"));

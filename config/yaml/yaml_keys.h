@@ -212,6 +212,8 @@ inline constexpr YamlKey kMqttKeys[] = {
     {"certificate_login", kBoolean},
     {"disconnect_on_unauthorized", kBoolean},
     {"quorum_queues", kBoolean},
+    {"literal_dots", kBoolean},
+    {"sparkplug", kBoolean},
     {"prefetch", kNumber},
     {"receive_max", kNumber},
     {"topic_alias_max", kNumber},

@@ -92,6 +92,8 @@ MqttSettings read_mqtt(const YamlValue& value, const Settings& settings) {
   result.certificate_login = read_certificate_login(fields, settings);
   read_switch(fields, "disconnect_on_unauthorized", &result.disconnect_on_unauthorized);
   read_switch(fields, "quorum_queues", &result.quorum_queues);
+  if (fields.find("literal_dots")) result.literal_dots = fields.boolean_or("literal_dots", true);
+  read_switch(fields, "sparkplug", &result.sparkplug);
   read_count(fields, "prefetch", 1, &result.prefetch);
   read_count(fields, "receive_max", 1, &result.receive_max);
   read_count(fields, "topic_alias_max", 0, &result.topic_alias_max);

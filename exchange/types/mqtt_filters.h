@@ -26,8 +26,13 @@ class MqttFilters {
 
   // The highest QoS among the subscriptions that match.
   enum class Match : std::uint8_t { kNone, kQos0, kAcknowledged };
+  struct Subject {
+    std::string_view key;
+    std::string_view topic = {};  // See protocol::mqtt::exact_topic().
+    bool is_own = false;          // The session's client has published the message.
+  };
   // Adds its cost to *work, in units of about a nanosecond.
-  Match match(std::string_view routing_key, std::uint64_t* work) const;
+  Match match(const Subject& subject, std::uint64_t* work) const;
   // The exchange to which the session has subscribed. Empty for a shared subscription.
   std::string_view exchange() const { return exchange_.view(); }
   // Changes with the subscriptions, and is never 0.
@@ -35,17 +40,16 @@ class MqttFilters {
 
  private:
   struct Subscribers {
-    int at_qos0 = 0;
+    int all = 0;
     int acknowledging = 0;
-    char separator = '.';
-
-    Match best() const { return acknowledging > 0 ? Match::kAcknowledged : Match::kQos0; }
+    int acknowledging_own = 0;  // Those without No Local.
   };
 
-  void count(std::string_view filter, char separator, bool is_qos0, int change);
+  void count(char comparison, std::string_view filter, const Subscribers& change);
 
-  StringMap<Subscribers> exact_;
-  StringMap<Subscribers> with_wildcards_;
+  StringMap<Subscribers> filters_;
+  // The positions of the filters' wildcards. A match costs one lookup for each shape.
+  StringMap<Subscribers> shapes_;
   SharedString exchange_;
   std::uint64_t revision_ = 0;
 };

@@ -3,6 +3,7 @@
 #include "config/model/refusals.h"
 #include "exchange/extra_keys.h"
 #include "exchange/types/delayed.h"
+#include "protocol/mqtt/topic_keys.h"
 #include "queue/expiration.h"
 #include "queue/message_headers.h"
 #include "server/core/auth/auth_service.h"
@@ -47,6 +48,7 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
   properties_.clear();
   repeatable_ = true;
   require_all_ = false;
+  has_mqtt_topic_ = false;
   starts_gather_ = false;
   *parts = {exchange_, routing_key_, properties, body_size};
   if (changes_messages_) [[unlikely]]
@@ -175,7 +177,7 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
     if (auto error = read_gather(raw, &properties)) return error;
     rewrite = true;
   }
-  if (rewrite || !extra_keys_.empty() || require_all_) repeatable_ = false;
+  if (rewrite || !extra_keys_.empty() || require_all_ || has_mqtt_topic_) repeatable_ = false;
   if (rewrite) {
     properties_ = protocol::encode_properties(properties);
     parts->properties = properties_;
@@ -207,6 +209,7 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
   bool has_bcc = false;
   for (const auto& header : headers) {
     has_bcc |= header.name == exchange::kBcc;
+    has_mqtt_topic_ |= header.name == protocol::mqtt::kTopicHeader;
     // A shovel with a fixed queue copies messages as they are.
     if (asks_for_gather(header.name)) [[unlikely]]
       starts_gather_ = !has_fixed_queue();
@@ -222,6 +225,13 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
   if (info && has_topics(info->type)) {
     for (const std::string& key : extra_keys_) {
       if (auto refusal = client.access().publish_topic(exchange_, key)) return refusal;
+    }
+    // A Sparkplug topic has two possible keys. Permissions are written for the configured one.
+    if (has_mqtt_topic_ && client.rights()->has_topic_permissions()) [[unlikely]] {
+      std::string key;
+      protocol::mqtt::key_of_topic(protocol::mqtt::exact_topic(headers, routing_key_),
+                                   connection_.settings().mqtt.sparkplug, &key);
+      if (!key.empty() && key != routing_key_) return client.access().publish_topic(exchange_, key);
     }
   }
   return std::nullopt;
@@ -333,7 +343,7 @@ Submitted IncomingPublish::enqueue(RoutedPublish& publish, const Routed& routed,
 
 const std::vector<QueueId>& IncomingPublish::find_queues(queue::MessageRef* message,
                                                          bool deduplicate_later) {
-  const bool plain = extra_keys_.empty() && !require_all_;
+  const bool plain = extra_keys_.empty() && !require_all_ && !has_mqtt_topic_;
   cached_ = plain ? cached_route() : nullptr;
   if (cached_ != nullptr) {
     routed_.reset();

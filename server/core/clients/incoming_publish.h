@@ -190,6 +190,7 @@ class IncomingPublish {
   std::vector<std::string> extra_keys_;
   bool mandatory_ = false;
   bool require_all_ = false;
+  bool has_mqtt_topic_ = false;  // Its route then depends on more than its key.
   bool repeatable_ = true;
   bool starts_gather_ = false;
   // One flag for both rare cases, so that other publishers make one test.

@@ -1,5 +1,6 @@
 #include "server/core/control/file_origins.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
 #include <optional>
@@ -8,9 +9,11 @@
 #include <utility>
 #include <vector>
 
+#include "config/listener_kinds.h"
 #include "config/metadata/remembered_row.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"
+#include "server/core/queues/mqtt_names.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -23,6 +26,20 @@ config::Change origins_noted() {
   parameter.component = "configuration";
   parameter.name = "binding-origins";
   return config::put_parameter(parameter, config::Origin::kConfiguration);
+}
+
+// This has a row of its own, because an earlier release rewrites the remembered configuration.
+config::Change literal_dots_noted(bool literal_dots) {
+  return config::put_parameter(
+      {"", "configuration", "mqtt-literal-dots",
+       protocol::FieldTableBuilder().boolean("value", literal_dots).take()},
+      config::Origin::kConfiguration);
+}
+
+bool is_data_disk_full(const config::Settings& settings) {
+  constexpr std::uintmax_t kFreeBytesMin = 1U << 20;
+  std::error_code unknown;
+  return std::filesystem::space(settings.data_dir, unknown).available < kFreeBytesMin;
 }
 
 std::string to_text(const std::string& vhost, const exchange::Binding& binding) {
@@ -74,10 +91,7 @@ void remember_configuration(Control& control, const config::Configuration& confi
   if (change.row == control.origins.remembered) return;
   // Each process salts the passwords differently, so each start writes this row. That must not
   // prevent a start on a full disk.
-  constexpr std::uintmax_t kFreeBytesMin = 1U << 20;
-  std::error_code unknown;
-  if (!control.turn.started() &&
-      std::filesystem::space(configuration.settings.data_dir, unknown).available < kFreeBytesMin) {
+  if (!control.turn.started() && is_data_disk_full(configuration.settings)) {
     return log_of(LogArea::kDefinitions)
         .warn("the disk is full, so the stored copy of the users and policies is not updated");
   }
@@ -95,6 +109,27 @@ void load_origins(Control& control, const config::StoredDefinitions& stored) {
     const config::Change row = config::put_parameter(parameter, origin);
     if (row.row == origins_noted().row) control.origins.noted = true;
   }
+}
+
+bool load_literal_dots(Control& control, const config::StoredDefinitions& stored,
+                       const config::Settings& settings, bool has_retained_messages) {
+  for (const auto& [parameter, origin] : stored.parameters) {
+    if (origin != config::Origin::kConfiguration) continue;
+    const config::Change row = config::put_parameter(parameter, origin);
+    for (const bool value : {false, true}) {
+      if (row.row == literal_dots_noted(value).row) return value;
+    }
+  }
+  const auto is_of_mqtt = [](const config::StoredQueue& queue) {
+    return mqtt::is_subscriber_queue(queue.definition.name);
+  };
+  // Clean sessions leave nothing in the data, so a listener counts as well.
+  const bool is_new = stored.vhosts.empty();
+  const bool has_served =
+      !is_new && (has_retained_messages || std::ranges::any_of(stored.queues, is_of_mqtt) ||
+                  config::has_other_listener(settings, config::ListenerProtocol::kMqtt));
+  if (is_new || !is_data_disk_full(settings)) control.turn.record(literal_dots_noted(!has_served));
+  return !has_served;
 }
 
 void follow_file(Control& control, const config::Configuration& configuration) {

@@ -7,6 +7,11 @@ namespace leveret::server {
 // At start: reads what is stored about where things came from.
 void load_origins(Control& control, const config::StoredDefinitions& stored);
 
+// At start: returns this data directory's default of mqtt.literal_dots. The first start decides and
+// stores it. It is false if an earlier release may have served MQTT from this data.
+bool load_literal_dots(Control& control, const config::StoredDefinitions& stored,
+                       const config::Settings& settings, bool has_retained_messages);
+
 // At start and on reload, before apply_configuration(): stores the configuration for the next
 // start. What is no longer in it goes, and the log says so. Exchanges and queues stay, for they may
 // hold messages, and so does what a client has made, too. Without a file, bindings stay as well.

@@ -25,6 +25,8 @@ static_assert(kLedgerPrefix.starts_with(kKeyQueuePrefix));
 inline constexpr std::string_view kGroupPrefix = exchange::kMqttGroupPrefix;
 // Begins the exchange name of a message that was copied into a session. Its QoS is the next digit.
 inline constexpr std::string_view kAddressPrefix = "amq.mqtt.addressed:";
+// The header with the client id of a publisher that must not get its own message back.
+inline constexpr std::string_view kOriginHeader = "x-mqtt-origin";
 // In bytes. All names stay within the 255 bytes of a queue name.
 inline constexpr std::size_t kClientIdMax = 220;
 // How many CC keys of a message count. Each is compared with every subscription.

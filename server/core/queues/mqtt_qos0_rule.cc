@@ -4,6 +4,7 @@
 
 #include "exchange/extra_keys.h"
 #include "exchange/route_tables.h"
+#include "protocol/mqtt/topic_keys.h"
 #include "queue/message_view.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/mqtt_names.h"
@@ -31,7 +32,12 @@ class Qos0Rule final : public queue::ExpendableRule {
       return source.substr(kAddressPrefix.size()).starts_with('0');
     if (!message.persistent()) return true;
     if (filters_ == nullptr) return false;
-    const Qos by_key = filters_->match(message.routing_key(), work);
+    const protocol::FieldTable headers = headers_of(message);
+    const std::string_view key = message.routing_key();
+    const auto origin = headers.get(kOriginHeader).string();
+    const bool is_own = origin && origin == client_of_session(identity_.name);
+    const Qos by_key =
+        filters_->match({key, protocol::mqtt::exact_topic(headers, key), is_own}, work);
     if (by_key == Qos::kAcknowledged) return false;
     if (source.empty() || source != filters_->exchange()) return by_key == Qos::kQos0;
     const Qos best = std::max(by_key, match_cc(message, work));
@@ -47,7 +53,7 @@ class Qos0Rule final : public queue::ExpendableRule {
     int tried = 0;
     for (const protocol::FieldValue& key : headers_of(message).get(exchange::kCc).items()) {
       if (++tried > kCcKeysMax) break;
-      best = std::max(best, filters_->match(key.payload, work));
+      best = std::max(best, filters_->match({key.payload}, work));
     }
     return best;
   }

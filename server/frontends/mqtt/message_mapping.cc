@@ -27,7 +27,6 @@ constexpr std::string_view kOwnHeaderPrefix = "x-mqtt-";
 constexpr std::string_view kQosHeader = "x-mqtt-publish-qos";
 constexpr std::string_view kRetainHeader = "x-mqtt-retain";
 constexpr std::string_view kPacketIdHeader = "x-mqtt-packet-id";
-constexpr std::string_view kOriginHeader = "x-mqtt-origin";
 constexpr std::string_view kFormatHeader = "x-mqtt-payload-format";
 constexpr std::string_view kExpiresAtHeader = "x-mqtt-expires-at";
 constexpr std::string_view kReplyTopicHeader = "x-reply-to-topic";

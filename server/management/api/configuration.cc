@@ -65,6 +65,8 @@ void write_mqtt_settings(JsonWriter& out, const config::MqttSettings& mqtt) {
   write_protocol_login(out, mqtt.anonymous, mqtt.certificate_login);
   out.field("disconnect_on_unauthorized", mqtt.disconnect_on_unauthorized)
       .field("quorum_queues", mqtt.quorum_queues)
+      .field("literal_dots", mqtt.literal_dots.value_or(true))
+      .field("sparkplug", mqtt.sparkplug)
       .field("prefetch", mqtt.prefetch)
       .field("receive_max", mqtt.receive_max)
       .field("topic_alias_max", mqtt.topic_alias_max);
