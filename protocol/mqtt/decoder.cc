@@ -1,5 +1,7 @@
 #include "protocol/mqtt/decoder.h"
 
+#include <algorithm>
+#include <cstring>
 #include <initializer_list>
 
 #include "protocol/mqtt/topics.h"
@@ -13,6 +15,8 @@ using enum PropertyId;
 constexpr Fault kUnreadable{Reason::kMalformedPacket,
                             "a packet has the wrong length, or a string that is not UTF-8"};
 constexpr Fault kWrongFlags{Reason::kMalformedPacket, "a packet has invalid flags"};
+constexpr Fault kUnsafeTopic{Reason::kTopicNameInvalid,
+                             "a topic has a control character or a Unicode noncharacter"};
 constexpr Fault kZeroId{Reason::kProtocolError, "a packet has the packet identifier 0"};
 
 // After the first failure, all reads return zero or nothing.
@@ -164,6 +168,7 @@ Fault read_will(FieldReader& reader, std::uint32_t flags, Connect* out) {
   if (reader.failed()) return kUnreadable;
   if (!is_valid_topic(will.topic))
     return {Reason::kTopicNameInvalid, "the will topic is empty or has a wildcard"};
+  if (!is_safe_string(will.topic)) return kUnsafeTopic;
   out->will = will;
   return {};
 }
@@ -183,10 +188,43 @@ Fault read_options(FieldReader& reader, Version version, Subscribe::Entry* entry
   return {};
 }
 
+// Whether all bytes are in the range from 0x20 to 0x7E. It tests eight at a time.
+bool is_printable_ascii(std::string_view text) {
+  constexpr std::uint64_t kOnes = 0x0101010101010101;
+  std::uint64_t word = 0;
+  if (text.size() < sizeof word)
+    return std::ranges::all_of(text, [](char c) { return c >= ' ' && c <= '~'; });
+  for (std::size_t at = 0; at < text.size(); at += sizeof word) {
+    std::memcpy(&word, text.data() + std::min(at, text.size() - sizeof word), sizeof word);
+    if (((word | (word + kOnes) | (word - 0x20 * kOnes)) & 0x80 * kOnes) != 0) return false;
+  }
+  return true;
+}
+
+// REQUIRES: the text is one character in UTF-8.
+bool is_safe_character(std::string_view text) {
+  std::uint32_t code = static_cast<std::uint8_t>(text.front()) & (0xFFU >> text.size());
+  for (const char c : text.substr(1)) code = code << 6 | (static_cast<std::uint8_t>(c) & 0x3FU);
+  const bool is_control = code < 0x20 || (code >= 0x7F && code <= 0x9F);
+  const bool is_noncharacter = (code >= 0xFDD0 && code <= 0xFDEF) || (code & 0xFFFE) == 0xFFFE;
+  return !is_control && !is_noncharacter;
+}
+
 }  // namespace
 
 bool is_valid_string(std::string_view text) {
   return text.size() <= kStringMax && valid_utf8(text) && text.find('\0') == text.npos;
+}
+
+bool is_safe_string(std::string_view text) {
+  if (text.size() > kStringMax) return false;
+  if (is_printable_ascii(text)) return true;
+  while (!text.empty()) {
+    const std::size_t size = utf8_character_size(text);
+    if (size == 0 || !is_safe_character(text.substr(0, size))) return false;
+    text.remove_prefix(size);
+  }
+  return true;
 }
 
 bool next_property(std::string_view* rest, Property* out) {
@@ -259,12 +297,15 @@ Fault decode_connect(const Frame& frame, Connect* out) {
   *out = {};
   FieldReader reader(frame.body);
   const std::string_view name = reader.binary();
-  const std::uint32_t level = reader.integer(1);
+  constexpr std::uint32_t kBridgeBit = 0x80;
+  const std::uint32_t marked_level = reader.integer(1);
+  const std::uint32_t level = marked_level & ~kBridgeBit;
   if (reader.failed() || (name != "MQTT" && name != "MQIsdp"))
     return {Reason::kMalformedPacket, "CONNECT has an unknown protocol name"};
   if (name == "MQTT" ? level != 4 && level != 5 : level != 3)
     return {Reason::kUnsupportedVersion, "CONNECT has an unknown protocol level"};
   out->version = static_cast<Version>(level);
+  out->is_bridge = marked_level != level && out->version != Version::k5;
   const std::uint32_t flags = reader.integer(1);
   if (frame.flags != 0 || (flags & 1) != 0) return kWrongFlags;
   if (out->version != Version::k5 && (flags & 0xC0) == 0x40)
@@ -292,7 +333,8 @@ Fault decode_publish(const Frame& frame, Version version, Publish* out) {
   out->dup = (frame.flags & 8) != 0;
   if (out->qos == 3 || (out->qos == 0 && out->dup)) return kWrongFlags;
   FieldReader reader(frame.body);
-  out->topic = reader.string();
+  out->topic = reader.binary();
+  if (!is_safe_string(out->topic)) return is_valid_string(out->topic) ? kUnsafeTopic : kUnreadable;
   if (out->qos > 0) out->id = reader.two_bytes();
   if (reader.failed()) return kUnreadable;
   if (out->qos > 0 && out->id == 0) return kZeroId;
@@ -344,7 +386,8 @@ Fault decode_subscribe(const Frame& frame, Version version, std::size_t entries_
   if (reader.rest().empty()) return {Reason::kProtocolError, "a packet has no topic filter"};
   while (!reader.rest().empty()) {
     if (out->entries.size() == entries_max)
-      return {Reason::kQuotaExceeded, "a packet has too many topic filters"};
+      return {Reason::kQuotaExceeded,
+              "a packet has more filters than mqtt.subscriptions_per_client"};
     Subscribe::Entry entry{reader.string(), {.id = subscription_id}};
     if (const Fault fault = subscribes ? read_options(reader, version, &entry) : Fault())
       return fault;

@@ -44,5 +44,8 @@ bool next_property(std::string_view* rest, Property* out);
 
 // Whether MQTT allows the text as a string: UTF-8 without U+0000, and at most 65,535 bytes.
 bool is_valid_string(std::string_view text);
+// Whether every client must accept it: it is valid, and has no control character or noncharacter.
+// Several libraries close the connection otherwise (MQTT 5, 1.5.4).
+bool is_safe_string(std::string_view text);
 
 }  // namespace leveret::protocol::mqtt

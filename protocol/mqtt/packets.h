@@ -121,6 +121,9 @@ struct Publish {
 
 struct Connect {
   Version version = Version::k311;
+  // Mosquitto's extension before MQTT 5: the client is a broker. It wants the retain flags as they
+  // were published, and does not want its own messages.
+  bool is_bridge = false;
   bool clean_start = false;
   bool has_authentication_method = false;
   std::uint16_t keep_alive_s = 0;

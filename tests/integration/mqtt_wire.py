@@ -92,7 +92,7 @@ class Client:
         if login:
             flags |= 0xC0
             payload += sized(login[0]) + sized(login[1])
-        head = sized("MQIsdp" if version == 3 else "MQTT") + struct.pack(">BBH", version, flags, keep_alive)
+        head = sized("MQIsdp" if version & 127 == 3 else "MQTT") + struct.pack(">BBH", version, flags, keep_alive)
         self.send(CONNECT, head + self.encode(({"session_expiry": 3600} if keep else {}) | properties) + payload)
         answer = self.expect(CONNACK)
         self.session_present = answer.integer(1) == 1

@@ -25,6 +25,7 @@ void ConnectSteps::start() {
   const wire::Fault fault = wire::decode_connect({.flags = flags_, .body = body_}, &packet_);
   Agreement& agreed = connection_.agreed_;
   agreed.version = packet_.version;
+  agreed.is_bridge = packet_.is_bridge;
   // Before version 5, a malformed CONNECT gets no answer.
   if (!fault || agreed.version == wire::Version::k5 || fault.reason == Reason::kUnsupportedVersion)
     connection_.stage_ = MqttConnection::Stage::kConnecting;
@@ -141,7 +142,7 @@ void ConnectSteps::check_access() {
                     "topic or x-mqtt-topic",
                     options.exchange, terms_.vhost, exchange::exchange_type_name(info->type)));
   }
-  const TopicStyle style(info->type != exchange::ExchangeType::kMqttTopic);
+  const TopicStyle style(info->type != exchange::ExchangeType::kMqttTopic, options);
   connection_.agreed_.style = style;
   if (const auto& will = packet_.will) {
     std::string key;

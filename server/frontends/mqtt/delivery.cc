@@ -1,10 +1,10 @@
 #include "server/frontends/mqtt/delivery.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "exchange/extra_keys.h"
 #include "protocol/limits.h"
-#include "protocol/mqtt/filter_search.h"
 #include "protocol/mqtt/topics.h"
 #include "queue/message_view.h"
 #include "server/core/clients/mqtt_session.h"
@@ -39,7 +39,7 @@ Match match_shared(MqttConnection& connection, const Envelope& envelope, Deliver
   const std::string_view key = delivery->key;
   Subscription& subscription = connection.subscriptions().of_group(delivery->group);
   if (delivery->message->exchange() == connection.options().exchange &&
-      !wire::levels_match(subscription.levels, key, connection.agreed().style.separator())) {
+      !subscription.matches(key, delivery->topic, connection.agreed().style.separator())) {
     return Match::kUnmatched;
   }
   if (wire::hides_topic(subscription.levels, key)) return Match::kUnwanted;
@@ -52,10 +52,11 @@ Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* 
   const std::string_view key = delivery->key;
   const char separator = connection.agreed().style.separator();
   bool is_wanted = false;
+  bool is_key_allowed = delivery->topic.empty();
   bool is_excluded = false;
   bool is_forbidden = false;
   const auto visit = [&](Subscription& subscription) {
-    if (subscription.is_shared() || delivery->seq < subscription.first_seq) return;
+    if (delivery->seq < subscription.first_seq) return;
     if (wire::hides_topic(subscription.levels, key) ||
         (subscription.options.no_local && envelope.origin == connection.client_id())) {
       is_excluded = true;
@@ -63,12 +64,14 @@ Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* 
       is_forbidden = true;
     } else {
       is_wanted = true;
+      is_key_allowed = is_key_allowed || wire::levels_match(subscription.levels, key, separator);
       add_terms(subscription, envelope, delivery);
     }
   };
-  wire::visit_matching(std::span(connection.subscriptions().all()), key, separator, visit);
+  connection.subscriptions().set().match(key, delivery->topic, separator, visit);
   if (delivery->subscription_ids.size() > 1) std::ranges::sort(delivery->subscription_ids);
-  if (is_wanted) return Match::kWanted;
+  // The filter "a/+" matches "a/b.c", but a permission for "a.*" does not cover the key "a.b.c".
+  if (is_wanted) return is_key_allowed ? Match::kWanted : if_topic_is_readable(connection, key);
   if (is_forbidden) return Match::kForbidden;
   return is_excluded ? Match::kUnwanted : Match::kUnmatched;
 }
@@ -82,6 +85,7 @@ Match match_key(MqttConnection& connection, const Envelope& envelope, Delivery* 
 // Tries the keys of the header CC. Those of BCC are not stored with the message.
 Match match_cc_keys(MqttConnection& connection, const Envelope& envelope, Match so_far,
                     Delivery* delivery) {
+  const std::string_view topic = std::exchange(delivery->topic, {});
   int tried = 0;
   for (const protocol::FieldValue& key :
        headers_of(*delivery->message).get(exchange::kCc).items()) {
@@ -93,6 +97,7 @@ Match match_cc_keys(MqttConnection& connection, const Envelope& envelope, Match 
     if (match == Match::kForbidden || so_far == Match::kUnmatched) so_far = match;
   }
   delivery->key = delivery->message->routing_key();
+  delivery->topic = topic;
   return so_far;
 }
 
@@ -100,7 +105,7 @@ Match match_cc_keys(MqttConnection& connection, const Envelope& envelope, Match 
 
 bool is_topic_key(std::string_view key) {
   return key.size() <= protocol::kShortStringMax && wire::is_valid_topic(key) &&
-         wire::is_valid_string(key);
+         wire::is_safe_string(key);
 }
 
 Match match_delivery(MqttConnection& connection, Delivery* delivery) {
@@ -109,14 +114,16 @@ Match match_delivery(MqttConnection& connection, Delivery* delivery) {
   delivery->retain = false;
   delivery->subscription_ids.clear();
   delivery->key = message.routing_key();
+  const Envelope envelope = envelope_of(message);
+  if (connection.agreed().style.is_dotted()) delivery->topic = envelope.topic;
   if (const std::optional<Address> address = address_of(message)) {
+    if (!is_topic_key(delivery->key)) return Match::kUnmatched;
     delivery->qos = address->qos;
     delivery->retain = address->retain;
     if (address->subscription_id != 0)
       delivery->subscription_ids.push_back(address->subscription_id);
     return if_topic_is_readable(connection, message.routing_key());
   }
-  const Envelope envelope = envelope_of(message);
   const bool is_from_mqtt_exchange = message.exchange() == connection.options().exchange;
   Match match = match_key(connection, envelope, delivery);
   if (match != Match::kWanted && is_from_mqtt_exchange)

@@ -26,6 +26,7 @@ struct Delivery {
 
   // Set by match_delivery().
   std::string_view key = {};  // gives the topic: the routing key or a CC key; a view into `message`
+  std::string_view topic = {};  // takes precedence over `key`; see wire::exact_topic()
   std::uint8_t qos = 0;
   bool retain = false;
   std::vector<std::uint32_t> subscription_ids = {};
@@ -43,7 +44,7 @@ enum class Match : std::uint8_t {
   kForbidden,  // by the user's permissions
 };
 
-// False: an AMQP client has used a key that MQTT cannot send as a topic.
+// False: the key is no valid topic, or has a character that a client may refuse.
 bool is_topic_key(std::string_view key);
 
 // Compares the message with the client's subscriptions. The exchange has routed it by one of them,

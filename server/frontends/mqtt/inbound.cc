@@ -10,6 +10,15 @@
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::mqtt {
+namespace {
+
+const char* failure_text(Reason reason) {
+  return reason == Reason::kImplementationError
+             ? "a queue or a content rule has refused a message"
+             : "a retained message exceeds a limit, or a message cannot be stored";
+}
+
+}  // namespace
 
 Reason reason_for(const protocol::AmqpError& error) {
   switch (error.code) {
@@ -31,12 +40,16 @@ bool Inbound::on_publish(wire::Publish publish) {
   const Agreement& agreed = connection_.agreed();
   const config::MqttSettings& options = connection_.options();
   Provenance provenance;
-  if (connection_.subscriptions().has_no_local()) provenance.origin = connection_.client_id();
+  if (agreed.is_bridge || connection_.subscriptions().has_no_local())
+    provenance.origin = connection_.client_id();
   provenance.with_packet_id = publish.qos == 2 && agreed.is_stored;
   if (!publish.properties.empty()) provenance.wall_ms = connection_.loop().wall_ms();
+  const std::string_view key = agreed.style.to_key(publish.topic, &key_);
+  provenance.meets_dotted_filter =
+      meets_dotted_filter(connection_.client().vhost()->routes->tables(), options.exchange, key);
   const std::string_view properties =
       to_amqp_properties(publish, agreed.style, provenance, &properties_);
-  incoming_.begin(options.exchange, agreed.style.to_key(publish.topic, &key_), false);
+  incoming_.begin(options.exchange, key, false);
   queue::Message::Parts parts;
   if (const auto error = incoming_.check(properties, publish.payload.size(), "", &parts)) {
     refuse(publish, *error);
@@ -48,7 +61,7 @@ bool Inbound::on_publish(wire::Publish publish) {
   if (publish.qos == 2 && !is_repeated && agreed.version == wire::Version::k5 &&
       unreleased_here_ >= options.receive_max) {
     connection_.fail(Reason::kReceiveMaximumExceeded,
-                     "more QoS 2 messages await their PUBREL than Receive Maximum allows");
+                     "more QoS 2 messages await their PUBREL than mqtt.receive_max allows");
     return true;
   }
   queue::MessageRef message = queue::Message::create(parts, publish.payload);
@@ -80,7 +93,7 @@ bool Inbound::resolve_alias(wire::Publish* publish) {
   }
   if (publish->alias == 0) return true;
   if (publish->alias > connection_.options().topic_alias_max) {
-    connection_.fail(Reason::kTopicAliasInvalid, "a topic alias exceeds Topic Alias Maximum");
+    connection_.fail(Reason::kTopicAliasInvalid, "a topic alias exceeds mqtt.topic_alias_max");
     return false;
   }
   if (aliases_.size() < publish->alias) aliases_.resize(publish->alias);
@@ -260,13 +273,16 @@ bool Inbound::prepare_failure(const Answer& entry) {
     wait_for_ledger(acks_.front_number());
     if (acks_.ready() == nullptr) return false;
   }
+  if (can_say_so && !std::exchange(has_logged_refusal_, true)) {
+    log_of(LogArea::kConnection)
+        .warn(
+            "connection {} (MQTT client '{}'): a message is refused, and further ones are not "
+            "logged: {}",
+            connection_.name(), connection_.client_id(), failure_text(reason));
+  }
   if (can_say_so || reason == Reason::kNotAuthorized) return true;
   if (!std::exchange(has_failed_, true)) {
-    connection_.later([this, reason] {
-      connection_.fail(reason, reason == Reason::kImplementationError
-                                   ? "a queue or a content rule has refused a message"
-                                   : "a retained message exceeds a limit, or cannot be stored");
-    });
+    connection_.later([this, reason] { connection_.fail(reason, failure_text(reason)); });
   }
   return false;
 }

@@ -8,6 +8,7 @@
 #include "protocol/limits.h"
 #include "protocol/mqtt/decoder.h"
 #include "protocol/mqtt/encoder.h"
+#include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
 #include "protocol/utf8.h"
 #include "queue/message_editor.h"
@@ -51,12 +52,6 @@ bool is_reserved_header(std::string_view name) {
          name == "x-delivery-count" || asks_for_gather(name);
 }
 
-std::string_view with_replaced(std::string_view text, char from, char to, std::string* scratch) {
-  scratch->assign(text);
-  std::replace(scratch->begin(), scratch->end(), from, to);
-  return *scratch;
-}
-
 void add_user_properties(std::string_view list, FieldTableBuilder& headers) {
   std::set<std::string_view> names;
   std::string exact;
@@ -92,7 +87,7 @@ void add_property(const wire::Property& property, TopicStyle style, FieldTableBu
   } else if (property.id == PropertyId::kResponseTopic) {
     std::string key;
     headers.string(kReplyTopicHeader, style.to_key(property.text, &key));
-    if (style.normalized(property.text) != property.text)
+    if (style.is_dotted() && style.may_change(property.text))
       headers.string(kResponseTopicHeader, property.text);
   }
 }
@@ -107,12 +102,15 @@ std::optional<std::string_view> header_bytes(FieldTable headers, std::string_vie
 void append_user_properties(FieldTable headers, std::string* list) {
   if (auto exact = header_bytes(headers, kUserPropertiesHeader)) {
     for (wire::Property property; wire::next_property(&*exact, &property);) {
-      if (property.id == PropertyId::kUserProperty) wire::append_property(list, property);
+      if (property.id == PropertyId::kUserProperty && wire::is_safe_string(property.text) &&
+          wire::is_safe_string(property.value)) {
+        wire::append_property(list, property);
+      }
     }
     return;
   }
   for (const auto& [name, value] : headers) {
-    if (is_reserved_header(name) || !wire::is_valid_string(name)) continue;
+    if (is_reserved_header(name) || !wire::is_safe_string(name)) continue;
     std::string formatted;
     std::string_view text = value.payload;
     if (value.type != 'S') {
@@ -120,7 +118,7 @@ void append_user_properties(FieldTable headers, std::string* list) {
       formatted = value.to_text();
       text = formatted;
     }
-    if (wire::is_valid_string(text))
+    if (wire::is_safe_string(text))
       wire::append_property(list, {PropertyId::kUserProperty, 0, name, text});
   }
 }
@@ -140,16 +138,21 @@ void append_expiry(const queue::Message& message, FieldTable headers, std::int64
 }  // namespace
 
 std::string_view TopicStyle::to_key(std::string_view topic, std::string* scratch) const {
-  return dotted_ ? with_replaced(topic, '/', '.', scratch) : topic;
+  if (!dotted_) return topic;
+  // Sparkplug makes the key two bytes longer, and it must still be a short string.
+  return wire::key_of_topic(topic, sparkplug_ && topic.size() + 2 <= protocol::kShortStringMax,
+                            scratch);
 }
 
 std::string_view TopicStyle::to_topic(std::string_view key, std::string* scratch) const {
-  return dotted_ ? with_replaced(key, '.', '/', scratch) : key;
+  return dotted_ ? wire::topic_of_key(key, sparkplug_, scratch) : key;
 }
 
 std::string TopicStyle::normalized(std::string_view topic) const {
+  if (carries_topics_) return std::string(topic);
+  std::string key;
   std::string scratch;
-  return std::string(to_topic(topic, &scratch));
+  return std::string(to_topic(to_key(topic, &key), &scratch));
 }
 
 std::string TopicStyle::to_binding_key(std::string_view filter) const {
@@ -160,18 +163,23 @@ std::string TopicStyle::to_binding_key(std::string_view filter) const {
 }
 
 std::string TopicStyle::to_filter(std::string_view binding_key) const {
-  std::string filter = normalized(binding_key);
+  std::string scratch;
+  std::string filter(to_topic(binding_key, &scratch));
   if (dotted_) std::replace(filter.begin(), filter.end(), '*', '+');
   return filter;
 }
 
 std::string_view to_amqp_properties(const wire::Publish& publish, TopicStyle style,
                                     const Provenance& provenance, std::string* scratch) {
-  if (publish.properties.empty() && publish.qos < 2 && !publish.retain && provenance.origin.empty())
+  const bool with_topic =
+      style.carries_topics() && (provenance.meets_dotted_filter || style.may_change(publish.topic));
+  if (!with_topic && publish.properties.empty() && publish.qos < 2 && !publish.retain &&
+      provenance.origin.empty())
     return publish.qos == 0 ? kOnlyTransient : kOnlyPersistent;
   protocol::BasicProperties properties;
   properties.delivery_mode = publish.qos == 0 ? 1 : 2;
   FieldTableBuilder headers;
+  if (with_topic) headers.string(wire::kTopicHeader, publish.topic);
   if (publish.qos == 2) headers.int32(kQosHeader, 2);
   if (publish.retain) headers.boolean(kRetainHeader, true);
   if (provenance.with_packet_id) headers.int32(kPacketIdHeader, publish.id);
@@ -196,14 +204,18 @@ Envelope envelope_of(const queue::Message& message) {
   Envelope envelope;
   envelope.qos = message.persistent() ? 1 : 0;
   if (!has_property(message, queue::Property::kHeaders)) return envelope;
-  for (const auto& [name, value] : headers_of(message)) {
+  const FieldTable headers = headers_of(message);
+  bool has_topic = false;
+  for (const auto& [name, value] : headers) {
     if (!name.starts_with(kOwnHeaderPrefix)) continue;
     if (name == kQosHeader && value.integer() == 2 && message.persistent()) envelope.qos = 2;
     if (name == kRetainHeader) envelope.retain = value.boolean().value_or(false);
     if (name == kOriginHeader) envelope.origin = value.string().value_or("");
+    has_topic |= name == wire::kTopicHeader;
     if (name == kPacketIdHeader)
       envelope.packet_id = static_cast<std::uint16_t>(value.integer().value_or(0));
   }
+  if (has_topic) envelope.topic = wire::exact_topic(headers, message.routing_key());
   return envelope;
 }
 
@@ -218,14 +230,14 @@ void append_mqtt_properties(const queue::Message& message, TopicStyle style, std
 
   auto type = properties.content_type;
   if (!type) type = header_bytes(headers, kContentTypeHeader);
-  if (type && wire::is_valid_string(*type))
+  if (type && wire::is_safe_string(*type))
     wire::append_property(list, {PropertyId::kContentType, 0, *type});
 
   std::string scratch;
   auto response = header_bytes(headers, kResponseTopicHeader);
   if (const auto key = header_bytes(headers, kReplyTopicHeader); key && !response)
     response = style.to_topic(*key, &scratch);
-  if (response && wire::is_valid_string(*response) && wire::is_valid_topic(*response))
+  if (response && wire::is_safe_string(*response) && wire::is_valid_topic(*response))
     wire::append_property(list, {PropertyId::kResponseTopic, 0, *response});
 
   auto correlation = properties.correlation_id;

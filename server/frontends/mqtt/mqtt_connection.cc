@@ -59,6 +59,7 @@ std::string_view MqttConnection::handle_input(std::string_view input) {
     if (!is_handled) break;
     client().throttle().end_packet();
     input.remove_prefix(frame.size);
+    if (subscriptions_.has_batch()) subscriptions_.commit_before(wire::peek_frame(input));
   }
   return input;
 }
@@ -233,7 +234,7 @@ void MqttConnection::fail(Reason reason, std::string_view text) {
   // The rest of the packet, and the header of the property.
   constexpr std::size_t kOverhead = 16;
   std::string properties;
-  if (wire::is_valid_string(text) && text.size() + kOverhead <= agreed_.packet_max)
+  if (wire::is_safe_string(text) && text.size() + kOverhead <= agreed_.packet_max)
     wire::append_property(&properties, {wire::PropertyId::kReasonString, 0, text});
   if (stage_ == Stage::kConnected && inbound_) inbound_->write_acks();
   const Stage before = std::exchange(stage_, Stage::kClosing);

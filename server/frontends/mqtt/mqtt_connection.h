@@ -28,6 +28,7 @@ struct Agreement {
   wire::Version version = wire::Version::k311;
   TopicStyle style;
   bool is_stored = false;  // the session is durable, even if expiry_s is 0
+  bool is_bridge = false;  // see wire::Connect
   std::uint16_t keep_alive_s = 0;
   std::uint16_t send_quota = 0;   // unfinished deliveries
   std::uint16_t aliases_max = 0;  // for deliveries

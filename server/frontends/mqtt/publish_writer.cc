@@ -9,7 +9,8 @@ wire::Publish PublishWriter::compose(MqttConnection& connection, const Delivery&
   const Agreement& agreed = connection.agreed();
   const queue::Message& message = *delivery.message;
   wire::Publish publish;
-  publish.topic = agreed.style.to_topic(delivery.key, &topic_);
+  publish.topic =
+      delivery.topic.empty() ? agreed.style.to_topic(delivery.key, &topic_) : delivery.topic;
   publish.payload = message.body();
   publish.id = delivery.packet_id;
   publish.qos = delivery.qos;

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
+#include "exchange/types/mqtt_binding.h"
 #include "protocol/limits.h"
+#include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
 #include "server/core/clients/mqtt_session.h"
 
 namespace leveret::server::mqtt {
 namespace {
-
-constexpr std::string_view kFilterArgument = "x-mqtt-filter";
 
 std::string_view without_group(std::string_view filter) {
   const auto shared = wire::split_shared(filter);
@@ -40,15 +40,30 @@ Subscription Subscription::make(std::string_view filter, const wire::Subscriptio
 std::optional<Subscription> Subscription::restore(const exchange::Binding& binding,
                                                   const SessionPlace& place) {
   const protocol::FieldTable arguments(binding.arguments);
-  const auto named = arguments.get(kFilterArgument).string();
-  const std::string text = named ? std::string(*named) : place.style.to_filter(binding.routing_key);
+  // The binding may have been made before mqtt.sparkplug was changed.
+  const auto read =
+      exchange::MqttBinding::read(binding.destination, binding.routing_key, binding.arguments);
+  const bool is_routed_by_topic = place.style.is_dotted() && !read.filter.empty();
+  std::string text = is_routed_by_topic && read.is_exact
+                         ? read.filter
+                         : place.style.to_filter(binding.routing_key);
+  if (const auto named = arguments.get(exchange::kMqttFilterArgument).string()) text = *named;
   if (!wire::is_valid_filter(text)) return std::nullopt;
   const auto table = arguments.get(exchange::kMqttOptionsArgument).entries();
   Subscription restored = make(text, stored_options(table), place.style);
   const exchange::Binding usual = restored.session_binding(place);
   if (binding.source != usual.source || !restored.fits()) return std::nullopt;
-  if (binding != usual) restored.imported = std::make_unique<exchange::Binding>(binding);
+  if (binding != usual) restored.imported = {binding};
+  if (is_routed_by_topic && !restored.is_shared()) {
+    restored.is_exact = read.is_exact;
+    const bool has_sparkplug_key = binding.routing_key.size() != text.size();
+    wire::key_of_topic(text, has_sparkplug_key, &restored.levels);
+  }
   return restored;
+}
+
+bool Subscription::matches_topic(std::string_view topic) const {
+  return wire::levels_match(without_group(filter), topic);
 }
 
 std::string Subscription::group_name() const {
@@ -63,7 +78,6 @@ bool Subscription::fits() const {
 }
 
 exchange::Binding Subscription::session_binding(const SessionPlace& place) const {
-  if (imported) return *imported;
   protocol::FieldTableBuilder table;
   if (options.id != 0) table.int32("id", static_cast<std::int32_t>(options.id));
   if (options.no_local) table.boolean("no-local", true);
@@ -77,10 +91,15 @@ exchange::Binding Subscription::session_binding(const SessionPlace& place) const
   binding.routing_key = place.style.to_binding_key(without_group(filter));
   // The order is that of exchange::sort_arguments().
   protocol::FieldTableBuilder arguments;
-  if (place.style.to_filter(binding.routing_key) != filter)
-    arguments.string(kFilterArgument, filter);
+  if (is_shared() || (place.style.is_dotted() && filter.find_first_of(".*") != filter.npos))
+    arguments.string(exchange::kMqttFilterArgument, filter);
   binding.arguments = arguments.table(exchange::kMqttOptionsArgument, table.bytes()).take();
   return binding;
+}
+
+std::vector<exchange::Binding> Subscription::stored_bindings(const SessionPlace& place) const {
+  if (imported.empty()) return {session_binding(place)};
+  return imported;
 }
 
 exchange::Binding Subscription::group_binding(const SessionPlace& place) const {

@@ -1,15 +1,11 @@
 #include "server/frontends/mqtt/subscriptions.h"
 
-#include <algorithm>
-#include <map>
+#include <optional>
 #include <utility>
 
-#include "protocol/mqtt/encoder.h"
 #include "server/core/clients/mqtt_session.h"
-#include "server/core/retained/retained_messages.h"
 #include "server/frontends/mqtt/inbound.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
-#include "server/runtime/process/log_area.h"
 
 namespace leveret::server::mqtt {
 namespace {
@@ -22,38 +18,17 @@ struct MqttConsumer final : ClientConsumer {
   }
 
   Outbound* outbound = nullptr;
-  std::string levels;  // of a shared subscription
+  Subscription* group = nullptr;  // The consumer is cancelled before that is erased.
 };
 
 }  // namespace
 
-// A SUBSCRIBE packet while its bindings are being made.
-struct Subscriptions::Request {
-  std::uint16_t id = 0;
-  std::vector<Reason> reasons;
-  std::map<std::string, Subscription> granted;  // by filter; the last of equal filters counts
-  std::string refusal;                          // the first that concerns a permission
-};
-
-Subscription* Subscriptions::find(std::string_view filter) {
-  const auto at = std::ranges::find(all_, filter, &Subscription::filter);
-  return at == all_.end() ? nullptr : &*at;
-}
-
 Subscription& Subscriptions::of_group(ConsumerKey key) {
-  const auto& consumer = static_cast<const MqttConsumer&>(*connection_.channel().find(key));
-  const auto first = std::ranges::lower_bound(all_, consumer.levels, {}, &Subscription::levels);
-  return *std::ranges::find(first, all_.end(), key, &Subscription::consumer);
+  return *static_cast<const MqttConsumer&>(*connection_.channel().find(key)).group;
 }
 
-void Subscriptions::insert(Subscription subscription) {
-  const auto at = std::ranges::upper_bound(all_, subscription.levels, {}, &Subscription::levels);
-  all_.insert(at, std::move(subscription));
-}
-
-void Subscriptions::note_changed() {
-  has_no_local_ =
-      std::ranges::any_of(all_, [](const Subscription& one) { return one.options.no_local; });
+Subscription& Subscriptions::put(Subscription subscription) {
+  return set_.put(std::move(subscription), connection_.agreed().style.separator());
 }
 
 ErrorResult Subscriptions::check_access(const Subscription& subscription) const {
@@ -69,151 +44,21 @@ ErrorResult Subscriptions::check_access(const Subscription& subscription) const 
   return subscription.check_filter(access, place);
 }
 
-void Subscriptions::subscribe(const wire::Subscribe& request) {
-  const SessionPlace place = connection_.place();
-  const auto pending = std::make_shared<Request>();
-  pending->id = request.id;
-  std::size_t total = all_.size();
-  for (const auto& [filter, options] : request.entries) {
-    Subscription wanted = Subscription::make(filter, options, place.style);
-    const bool is_new = find(filter) == nullptr && !pending->granted.contains(wanted.filter);
-    auto reason = static_cast<Reason>(options.qos);
-    if (!wanted.fits()) {
-      reason = Reason::kTopicFilterInvalid;
-    } else if (is_new && total >= connection_.options().subscriptions_per_client) {
-      reason = Reason::kQuotaExceeded;
-    } else if (const ErrorResult refusal = check_access(wanted)) {
-      reason = Reason::kNotAuthorized;
-      if (pending->refusal.empty()) pending->refusal = refusal->text;
-    } else {
-      total += is_new ? 1 : 0;
-      wanted.is_allowed = true;
-      pending->granted.insert_or_assign(std::string(filter), std::move(wanted));
-    }
-    pending->reasons.push_back(reason);
-  }
-  if (pending->granted.empty()) return conclude(*pending);
-
-  SessionChange change;
-  // The ledger stores which retained messages are still to be sent.
-  change.needs_ledger =
-      !retained_of(connection_.loop()).is_empty(connection_.client().vhost_name());
-  bool needs_acks = connection_.agreed().is_stored;
-  for (const auto& [filter, wanted] : pending->granted) {
-    change.bind.push_back(wanted.session_binding(place));
-    if (const Subscription* old = find(filter);
-        old != nullptr && old->session_binding(place) != change.bind.back()) {
-      change.unbind.push_back(old->session_binding(place));
-    }
-    if (wanted.is_shared()) change.groups.push_back(wanted.group_binding(place));
-    change.needs_ledger |= wanted.options.qos == 2;
-    needs_acks |= wanted.options.qos > 0;
-  }
-  connection_.change_definitions(
-      std::move(change), [this, pending, needs_acks](const SessionQueues& queues) {
-        if (!queues.error)
-          return consume_session(!needs_acks, [this, pending] { conclude(*pending); });
-        log_of(LogArea::kConnection)
-            .error("connection {} (MQTT client '{}'): cannot subscribe: {}", connection_.name(),
-                   connection_.client_id(), queues.error->text);
-        pending->granted.clear();
-        for (Reason& reason : pending->reasons) {
-          if (!is_failure(reason)) reason = reason_for(*queues.error);
-        }
-        conclude(*pending);
-      });
-}
-
-void Subscriptions::conclude(Request& request) {
-  const bool has_retained =
-      !retained_of(connection_.loop()).is_empty(connection_.client().vhost_name());
-  std::vector<std::string> groups;
-  RetainedFeed* feed = nullptr;
-  for (auto& [filter, wanted] : request.granted) {
-    Subscription* old = find(filter);
-    const wire::RetainHandling handling = wanted.options.retain_handling;
-    if (wanted.is_shared()) {
-      groups.push_back(filter);
-    } else if (has_retained && (handling == wire::RetainHandling::kAlways ||
-                                (handling == wire::RetainHandling::kIfNew && old == nullptr))) {
-      feed = &connection_.outbound().retained_feed();
-      wanted.first_seq = feed->add(filter, wanted.options);
-    }
-    if (old == nullptr) {
-      insert(std::move(wanted));
-    } else {
-      old->options = wanted.options;
-      old->imported.reset();
-    }
-  }
-  note_changed();
-  if (feed == nullptr) return acknowledge(request, std::move(groups));
-  feed->start([this, groups, rest = std::make_shared<Request>(std::move(request))] {
-    acknowledge(*rest, groups);
-  });
-}
-
-void Subscriptions::acknowledge(const Request& request, std::vector<std::string> groups) {
-  answer(wire::PacketType::kSuback, request.id, request.reasons);
-  if (!request.refusal.empty()) {
-    // As in RabbitMQ, only a client that cannot be told the reason is disconnected.
-    if (connection_.options().disconnect_on_unauthorized &&
-        connection_.agreed().version != wire::Version::k5) {
-      return connection_.fail(Reason::kNotAuthorized, request.refusal);
-    }
-    log_of(LogArea::kAuth)
-        .warn("connection {} (MQTT client '{}'): subscription refused: {}", connection_.name(),
-              connection_.client_id(), request.refusal);
-  }
-  consume_groups(std::move(groups));
-}
-
-void Subscriptions::unsubscribe(const wire::Subscribe& request) {
-  const SessionPlace place = connection_.place();
-  SessionChange change;
-  std::vector<Reason> reasons;
-  std::vector<std::string> filters;
-  for (const wire::Subscribe::Entry& entry : request.entries) {
-    const Subscription* old = find(entry.filter);
-    const bool exists = old != nullptr && std::ranges::find(filters, entry.filter) == filters.end();
-    reasons.push_back(exists ? Reason::kSuccess : Reason::kNoSubscriptionExisted);
-    if (!exists) continue;
-    filters.push_back(old->filter);
-    change.unbind.push_back(old->session_binding(place));
-  }
-  if (filters.empty()) return answer(wire::PacketType::kUnsuback, request.id, reasons);
-  // The queue of a group may be deleted before the answer comes, which would end the connection.
-  for (const std::string& filter : filters) {
-    if (const ClientConsumer* consumer = connection_.channel().find(find(filter)->consumer))
-      connection_.channel().cancel_now(*consumer);
-  }
-  connection_.change_definitions(
-      std::move(change), [this, id = request.id, reasons, filters](const SessionQueues& queues) {
-        if (queues.error) return connection_.fail(reason_for(*queues.error), queues.error->text);
-        for (const std::string& filter : filters) {
-          std::erase_if(all_, [&filter](const Subscription& one) { return one.filter == filter; });
-          connection_.outbound().cancel_retained(filter);
-        }
-        note_changed();
-        answer(wire::PacketType::kUnsuback, id, reasons);
-      });
-}
-
-void Subscriptions::answer(wire::PacketType type, std::uint16_t id,
-                           const std::vector<Reason>& reasons) {
-  wire::write_subscribe_ack(connection_.output().buffer(), connection_.agreed().version, type, id,
-                            reasons);
-  connection_.note_output();
-}
-
 void Subscriptions::resume(const std::vector<exchange::Binding>& bindings,
                            const std::function<void()>& then) {
+  const SessionPlace place = connection_.place();
   for (const exchange::Binding& binding : bindings) {
-    std::optional<Subscription> restored = Subscription::restore(binding, connection_.place());
-    if (restored) all_.push_back(std::move(*restored));
+    std::optional<Subscription> restored = Subscription::restore(binding, place);
+    if (!restored) continue;
+    // An import can leave several bindings for one filter.
+    if (const Subscription* same = find(restored->filter)) {
+      restored->imported = same->stored_bindings(place);
+      restored->imported.push_back(binding);
+      restored->is_exact &= same->is_exact;
+      if (same->options.qos > restored->options.qos) restored->options = same->options;
+    }
+    put(std::move(*restored));
   }
-  std::ranges::sort(all_, {}, &Subscription::levels);
-  note_changed();
   consume_session(/*no_ack=*/false, then);
 }
 
@@ -221,7 +66,7 @@ void Subscriptions::rejoin_groups() {
   connection_.with_permissions([this] {
     SessionChange change;
     std::vector<std::string> filters;
-    for (const Subscription& subscription : all_) {
+    for (const Subscription& subscription : all()) {
       // A session from imported definitions has no ledger yet.
       change.needs_ledger |= subscription.options.qos == 2 && connection_.ledger() == nullptr;
       if (!subscription.is_shared() || check_access(subscription)) continue;
@@ -232,7 +77,7 @@ void Subscriptions::rejoin_groups() {
     if (filters.empty() && !change.needs_ledger) return;
     connection_.change_definitions(std::move(change), [this, filters](const SessionQueues& queues) {
       if (queues.error) return connection_.fail(reason_for(*queues.error), queues.error->text);
-      consume_groups(filters);
+      consume_groups(filters, [] {});
     });
   });
 }
@@ -259,16 +104,17 @@ void Subscriptions::consume_session(bool no_ack, const std::function<void()>& th
   consume(nullptr, no_ack, then);
 }
 
-void Subscriptions::consume_groups(std::vector<std::string> filters) {
+void Subscriptions::consume_groups(std::vector<std::string> filters,
+                                   const std::function<void()>& then) {
   while (!filters.empty() && find(filters.back())->consumer != 0) filters.pop_back();
-  if (filters.empty()) return;
+  if (filters.empty()) return then();
   Subscription& next = *find(filters.back());
   filters.pop_back();
   const auto rest = std::make_shared<std::vector<std::string>>(std::move(filters));
-  consume(&next, /*no_ack=*/false, [this, rest] {
+  consume(&next, /*no_ack=*/false, [this, rest, then] {
+    if (rest->empty()) return then();
     // Going through the loop keeps the stack flat for a client with many groups.
-    if (!rest->empty())
-      connection_.pause_for(0, [this, rest] { consume_groups(std::move(*rest)); });
+    connection_.pause_for(0, [this, rest, then] { consume_groups(std::move(*rest), then); });
   });
 }
 
@@ -286,7 +132,7 @@ void Subscriptions::consume(Subscription* group, bool no_ack, const std::functio
     // The limit is mqtt.subscriptions_per_client.
     consumer->is_limited = false;
     if (group != nullptr) {
-      consumer->levels = group->levels;
+      consumer->group = group;
       consumer->terms.prefetch = connection_.agreed().send_quota;
       consumer->only_takes_mail = true;
     }

@@ -1,14 +1,16 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "protocol/mqtt/decoder.h"
 #include "server/core/clients/client_consumers.h"
 #include "server/core/clients/mqtt_session.h"
-#include "server/frontends/mqtt/subscription.h"
+#include "server/frontends/mqtt/subscription_set.h"
 
 namespace leveret::server::mqtt {
 
@@ -22,10 +24,13 @@ class Subscriptions {
  public:
   explicit Subscriptions(MqttConnection& connection) : connection_(connection) {}
 
-  // These two answer the client, and hold its input until then. They may throw PermissionUnknown
-  // before they have any effect.
-  void subscribe(const wire::Subscribe& request);
-  void unsubscribe(const wire::Subscribe& request);
+  // These two add the packet to a batch. After PermissionUnknown, the same packet must come again.
+  void subscribe(const wire::Subscribe& packet);
+  void unsubscribe(const wire::Subscribe& packet);
+  bool has_batch() const { return batch_ != nullptr; }
+  // Must follow each of those packets. Unless the next packet of the input can join the batch, it
+  // stores the changes, answers the client, and holds the input until then.
+  void commit_before(const wire::Frame& next);
 
   // Takes the bindings of a stored session, and consumes its queue. then() runs unless that fails.
   void resume(const std::vector<exchange::Binding>& bindings, const std::function<void()>& then);
@@ -33,10 +38,10 @@ class Subscriptions {
   void rejoin_groups();
 
   // Null: there is none.
-  Subscription* find(std::string_view filter);
-  // Sorted by their levels.
-  std::vector<Subscription>& all() { return all_; }
-  bool has_no_local() const { return has_no_local_; }
+  Subscription* find(std::string_view filter) { return set_.find(filter); }
+  std::list<Subscription>& all() { return set_.all(); }
+  SubscriptionSet& set() { return set_; }
+  bool has_no_local() const { return set_.has_no_local(); }
   // REQUIRES: the key is that of a shared subscription's consumer.
   Subscription& of_group(ConsumerKey key);
   // These three are 0, null and false while the session has no queue.
@@ -46,24 +51,34 @@ class Subscriptions {
 
  private:
   struct Request;
+  struct Batch;
+  using BatchRef = std::shared_ptr<Batch>;
 
   ErrorResult check_access(const Subscription& subscription) const;
-  void conclude(Request& request);
-  void acknowledge(const Request& request, std::vector<std::string> groups);
-  void answer(wire::PacketType type, std::uint16_t id, const std::vector<Reason>& reasons);
-  void insert(Subscription subscription);
-  void note_changed();
+  Subscription& put(Subscription subscription);
+
+  // The steps of a batch, in subscription_requests.cc.
+  Request& begin_request(wire::PacketType type, const wire::Subscribe& packet);
+  Reason decide(const wire::Subscribe::Entry& entry, Request& request);
+  void log_limits(const Batch& batch) const;
+  void bind(const BatchRef& batch);
+  void refuse(const BatchRef& batch, const protocol::AmqpError& error);
+  void join_groups(const BatchRef& batch);
+  void activate(const BatchRef& batch);
+  void acknowledge(const BatchRef& batch);
+  void unbind(const BatchRef& batch);
+  void answer(wire::PacketType type, const Batch& batch);
 
   // The following may hold the input for a while. They end the connection after an error.
   void consume_session(bool no_ack, const std::function<void()>& then);
-  void consume_groups(std::vector<std::string> filters);
+  void consume_groups(std::vector<std::string> filters, const std::function<void()>& then);
   // `group`: a shared subscription, or null for the session's queue.
   void consume(Subscription* group, bool no_ack, const std::function<void()>& then);
 
   MqttConnection& connection_;
-  std::vector<Subscription> all_;
+  SubscriptionSet set_;
+  BatchRef batch_;  // until it is committed
   ConsumerKey session_key_ = 0;
-  bool has_no_local_ = false;
 };
 
 }  // namespace leveret::server::mqtt

@@ -12,6 +12,7 @@
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_users.h"
+#include "exchange/types/mqtt_binding.h"
 #include "exchange/types/mqtt_filters.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
@@ -442,8 +443,10 @@ void Import::redirect_to_mqtt_session(config::BindingDefinition& binding) const 
   binding.destination = *session;
   if (protocol::FieldTable(binding.arguments).find(exchange::kMqttOptionsArgument)) return;
   const std::string options = protocol::FieldTableBuilder().int32("qos", 0).take();
-  binding.arguments +=
-      protocol::FieldTableBuilder().table(exchange::kMqttOptionsArgument, options).take();
+  binding.arguments += protocol::FieldTableBuilder()
+                           .string(exchange::kRabbitMqKeyArgument, binding.routing_key)
+                           .table(exchange::kMqttOptionsArgument, options)
+                           .take();
 }
 
 void Import::plan_bindings() {

@@ -404,7 +404,6 @@ def test_a_message_that_is_too_large_goes_to_another_member_or_is_dead_lettered(
     mqtt.collect_dead_letters(name)
     mqtt.client(name, keep=True, packet_max=80).subscribe(f"$share/g/{name}", qos).subscribe(f"{name}/own", qos)
     publisher, roomy = mqtt.client(), mqtt.client().subscribe(f"$share/g/{name}", qos)
-    roomy.ping()  # A member starts to consume just after its SUBACK.
     for payload in payloads:
         publisher.publish(name, payload, qos)
     assert {roomy.receive().payload for _ in payloads} == payloads

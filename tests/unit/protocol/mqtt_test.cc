@@ -7,8 +7,9 @@
 
 #include "protocol/mqtt/decoder.h"
 #include "protocol/mqtt/encoder.h"
-#include "protocol/mqtt/filter_search.h"
+#include "protocol/mqtt/filter_tree.h"
 #include "protocol/mqtt/in_flight.h"
+#include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
 #include "tests/unit/protocol/bytes.h"
 
@@ -102,7 +103,7 @@ TEST(MqttCodec, NamesWhatIsWrongWithAPublish) {
   EXPECT_EQ(reason_of(bytes("\x30\7\0\1t\3\x23\0\0")), Reason::kTopicAliasInvalid);
 }
 
-RC_GTEST_PROP(MqttFilterSearch, FindsWhatAComparisonWithEveryFilterFinds, ()) {
+RC_GTEST_PROP(MqttFilterTree, FindsWhatAComparisonWithEveryFilterFinds, ()) {
   struct Item {
     std::string levels;
     int visits = 0;
@@ -115,10 +116,44 @@ RC_GTEST_PROP(MqttFilterSearch, FindsWhatAComparisonWithEveryFilterFinds, ()) {
   };
   std::vector<Item> items(*rc::gen::inRange<std::size_t>(0, 150));
   for (Item& item : items) item.levels = draw({"", "a", "a!", "ab", "+", "#"});
-  std::ranges::sort(items, {}, &Item::levels);
+  FilterTree<Item> tree('/');
+  for (Item& item : items) tree.add(item.levels, &item);
+  for (std::size_t gone = items.size() / 2; gone > 0; --gone) {
+    tree.remove(items.back().levels, &items.back());
+    items.pop_back();
+  }
   const std::string topic = draw({"", "a", "a!", "ab"});
-  visit_matching(std::span(items), topic, '/', [](Item& item) { ++item.visits; });
+  tree.match(topic, [](Item& item) { ++item.visits; });
   for (const Item& item : items) RC_ASSERT(item.visits == int{levels_match(item.levels, topic)});
+  for (Item& item : items) tree.remove(item.levels, &item);
+  RC_ASSERT(tree.empty());
+}
+
+TEST(MqttTopics, SparkplugChangesOnlyTheDotOfACompleteNamespace) {
+  std::string scratch;
+  EXPECT_EQ(key_of_topic("spBv1.0/a.b", true, &scratch), "spBv1___0.a.b");
+  EXPECT_EQ(topic_of_key("spAv12___34.a___b", true, &scratch), "spAv12.34/a___b");
+  for (const char* topic : {"spBv1.0", "spBv.0/a", "spBv1./a", "spCv1.0/a", "spBv1", "a/spBv1.0/"})
+    EXPECT_EQ(key_of_topic(topic, true, &scratch).find('_'), std::string::npos) << topic;
+  EXPECT_TRUE(is_key_of("spBv1___0.*", "spBv1.0/+"));
+  for (const char* key : {"", "spBv1", "spBv1___", "spBv2___0.a", "spBv1___0.b", "spBv1.0/a"})
+    EXPECT_FALSE(is_key_of(key, "spBv1.0/a")) << key;
+}
+
+TEST(MqttCodec, ASafeStringHasNoControlCharacterOrNoncharacterAtAnyPosition) {
+  for (std::size_t size = 0; size < 18; ++size) {
+    for (std::size_t at = 0; at <= size; ++at) {
+      const auto is_safe_with = [&](const std::string& character) {
+        return is_safe_string(std::string(size, 'a').insert(at, character));
+      };
+      for (int byte = 0; byte < 256; ++byte)
+        ASSERT_EQ(is_safe_with(std::string(1, static_cast<char>(byte))), byte >= 32 && byte < 127);
+      for (const char* bad : {"\xC2\x9F", "\xEF\xB7\x90", "\xEF\xBF\xBE", "\xF0\x9F\xBF\xBF"})
+        ASSERT_FALSE(is_safe_with(bad));
+      for (const char* good : {"\xC2\xA0", "\xEF\xB7\xB0", "\xEF\xBF\xBD", "\xF0\x9F\x90\x87"})
+        ASSERT_TRUE(is_safe_with(good));
+    }
+  }
 }
 
 RC_GTEST_PROP(MqttInFlight, NeverGivesOutAnIdThatIsInUse, ()) {
