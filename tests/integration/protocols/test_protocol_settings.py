@@ -79,6 +79,7 @@ def test_the_keys_of_a_rabbitmq_conf_apply_with_its_defaults(tmp_path):
     text = f"""
 mqtt.listeners.tcp.default = 127.0.0.1:0
 mqtt.vhost = things
+mqtt.sparkplug = true
 mqtt.max_session_expiry_interval_seconds = infinity
 mqtt.durable_queue_type = quorum
 anonymous_login_user = visitor
@@ -95,6 +96,7 @@ web_stomp.ws_frame = binary
         assert set(other_listeners(one.log)) == {"mqtt", "stomp", "https/web-stomp"}
         assert "[warning]" not in one.log
         shown = json.loads(one.request("configuration").text)
+    assert shown["mqtt"]["sparkplug"] and shown["mqtt"]["literal_dots"]
     keys = ("vhost", "session_expiry_max", "quorum_queues", "anonymous", "prefetch")
     assert [shown["mqtt"][key] for key in keys] == ["things", "unlimited", True, {"user": "visitor"}, 10]
     assert [shown["stomp"][key] for key in ("anonymous", "frame_max")] == [False, 1000]
