@@ -37,6 +37,8 @@ DELAYED_LIMIT = 10.0       # seconds in which all delays are over
 NOTICED = 2.0               # seconds in which a broker gives back what lost clients held
 COPY_MAX = 1 << 30          # octets of a data directory that is copied before each start
 FAILURES = (NotStarted, SocketClosed, NoReply, ClosedByBroker, OSError)
+# The broker's session may have a scheduler group of its own, and nice only counts within that group.
+HIGH_PRIORITY = ["sh", "-c", 'echo -15 >/proc/self/autogroup; exec nice -n -15 "$@"', "sh"]
 
 
 class Life:
@@ -47,7 +49,7 @@ class Life:
         disk.clear()
         self.syncs = SyncTimes(directory) if options.mode == "powercut" else None
         # The time within which acks are durable holds only for a broker that gets the CPU.
-        prefix = ["nice", "-n", "-15"] if self.syncs else []
+        prefix = HIGH_PRIORITY if self.syncs else []
         self.broker = Broker(directory, disk.data, options.loops, prefix, paging_budget=options.paging_budget,
                              environment=self.syncs.environment() if self.syncs else None)
         self.ledger = Ledger(topology.queues())
