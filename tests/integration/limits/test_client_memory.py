@@ -71,7 +71,7 @@ def test_clients_that_stop_in_the_middle_of_a_message_are_closed_to_end_an_alarm
         channel.connection.send(frame(FRAME_BODY, 1, MEBIBYTE[:2**16]) * 160)
     node.daemon.reload(configuration(limits={"memory_watermark": "70MiB"}), "memory alarm")
     node.daemon.wait_log("memory alarm cleared")
-    assert "stopped in the middle of a message" in node.daemon.output()
+    node.daemon.wait_log("stopped in the middle of a message")
 
 
 def request_replies(node):
@@ -99,8 +99,7 @@ def test_unread_replies_close_their_client_but_no_slow_consumer(node):
         publisher.publish("", "work", MEBIBYTE)
     requester, reply = request_replies(node)
     reply(170)
-    assert node.daemon.output().count("closed to free memory") == 1
-    node.daemon.wait_log("had stopped reading")
+    assert node.daemon.wait_log("had stopped reading").count("closed to free memory") == 1
     assert "memory alarm" not in node.daemon.output()
     requester.connection.wait_end(timeout=60)
     assert len(slow.bodies(20)) == 20

@@ -1,5 +1,5 @@
 """The disk: publishers are blocked while it is low on space, and nobody else."""
-import contextlib
+import errno
 import os
 import shutil
 import subprocess
@@ -38,9 +38,15 @@ def free_mib(daemon):
 
 
 def fill_up(daemon, leave_mib):
+    """Takes the space in small steps, because the broker creates and deletes files at the same time."""
     filler = daemon.data / "filler"
-    with filler.open("wb") as out:
-        os.posix_fallocate(out.fileno(), 0, int((free_mib(daemon) - leave_mib) * MIB))
+    with filler.open("ab") as out:
+        while (excess_mib := free_mib(daemon) - leave_mib) > 0:
+            try:
+                os.posix_fallocate(out.fileno(), filler.stat().st_size, int(min(excess_mib, 1) * MIB))
+            except OSError as error:
+                if error.errno != errno.ENOSPC:
+                    raise
     return filler
 
 
@@ -97,7 +103,7 @@ def test_a_reload_with_a_lower_limit_unblocks_soon(start_daemon, connect):
     expect_blocked(channel)
     daemon.reload(CONFIG, "configuration reloaded")
     channel.connection.wait(0, "connection.unblocked")
-    assert "disk alarm cleared: " in daemon.output()
+    daemon.wait_log("disk alarm cleared: ")
     channel.await_ready(queue, 1)
     # And the other way round.
     daemon.reload(FULL, "configuration reloaded")
@@ -207,8 +213,7 @@ def test_dead_letters_wait_for_space_and_consumers_do_not(small_disk, connect, d
         Api(small_disk)("PUT", "policies/%2F/p", {"pattern": dying, "definition": {"message-ttl": 0}})
     for number in range(count):
         # The store frees files as it goes, and the disk is to stay full.
-        with filler.open("ab") as out, contextlib.suppress(OSError):
-            os.posix_fallocate(out.fileno(), out.tell(), shutil.disk_usage(small_disk.data).free)
+        fill_up(small_disk, 0)
         if death == "rejected":
             channel.reject(channel.get(dying, no_ack=False).delivery_tag, requeue=False)
         assert int(channel.get(other).body) == number

@@ -51,14 +51,14 @@ def test_a_consumer_without_prefetch_that_does_not_acknowledge_is_fed_within_bou
     publish_many(channel, "", queue, b"x" * 100000, 2000)
     greedy = connect(small.address).channel()
     greedy.consume(queue)
-    got = receive(greedy, settle=2)
-    assert 100 < got < 2000
+    got = len(greedy.deliveries(101)) + receive(greedy, settle=2)
+    assert got < 2000
     assert peak_mib(small) < WATERMARK_MIB + SLACK_MIB
-    assert "a prefetch count avoids this" in small.output()
+    small.wait_log("a prefetch count avoids this")
     # Others are served, and so is this one once it acknowledges.
     assert connect(small.address).channel().get(queue)
     greedy.ack(got, multiple=True)
-    assert receive(greedy, settle=2) > 100
+    greedy.deliveries(101)
 
 
 def test_workers_that_publish_their_results_bring_a_backlog_down(small, connect):

@@ -224,7 +224,8 @@ def test_the_log_names_who_was_slowed_once(start_daemon, connect):
     for _ in range(15):
         channel.publish("", "nowhere", b"x")
     channel.sync()
-    assert daemon.output().count("publishes faster than the limit of user 'guest', slowed down") == 1
+    line = "publishes faster than the limit of user 'guest', slowed down"
+    assert daemon.wait_log(line).count(line) == 1
 
 
 def test_a_slowed_connection_is_closed_at_shutdown(start_daemon, connect):

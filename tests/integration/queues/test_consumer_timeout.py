@@ -51,7 +51,7 @@ def test_a_delivery_that_is_not_acknowledged_in_time_closes_its_channel(start_da
     assert time.monotonic() - begin >= 1
     # The rest of the connection lives, and everything comes back.
     assert [(m.body, m.redelivered) for m in other.empty(queue)] == [(b"b", True), (b"c", True)]
-    assert "channel 1: " + text(channel, 2, "consumer 'ct'", queue, 1000) in daemon.output()
+    daemon.wait_log("channel 1: " + text(channel, 2, "consumer 'ct'", queue, 1000))
 
 
 def test_a_client_with_cancel_notify_gets_no_cancel_but_the_close(channel, name):

@@ -163,7 +163,10 @@ def test_a_property_of_a_dead_letter_is_hashed(channel, name):
     messages = [("k", {"message_id": f"m{n}"}) for n in range(30)]
     direct = owners(channel, exchange, queues, messages)
     source = channel.queue(name("source"), arguments={"x-dead-letter-exchange": exchange, "x-message-ttl": 0})
-    assert owners(channel, "", queues, [(source, properties) for _, properties in messages]) == direct
+    for (_, properties), owner in zip(messages, direct, strict=True):
+        channel.publish("", source, **properties)
+        assert channel.get_soon(owner).properties["message_id"] == properties["message_id"]
+    assert not any(channel.ready(queue) for queue in queues)
 
 
 @pytest.mark.parametrize("key,text", [
