@@ -20,16 +20,16 @@ def test_qos2_is_delivered_once_through_a_follower_and_a_change_of_leader(unstar
     resume(leader, "away").subscribe("meter/+", 1, subscription_id=7).disconnect()
     clients = resume(survivors[0], "publisher"), resume(survivors[1], "subscriber")
     state = interrupt_qos2(*clients, "meter/1")
-    for topic in ("state/a", "state/b"):
+    for topic in ("state/a", "state/b.1"):
         resume(leader, "sensor").publish(topic, retain=True)
     resume(leader, "panel", receive_max=1).subscribe("state/+").close()
     leader.kill()
     for node in survivors:
         await_service([node])
     finish_qos2(resume(survivors[1], "publisher"), resume(survivors[0], "subscriber"), "meter/1", *state)
-    resume(survivors[0], "sensor").publish("state/live")
+    resume(survivors[0], "sensor").publish("state/live.1")
     panel = resume(survivors[1], "panel")
-    assert [panel.receive().topic for _ in range(3)] == ["state/a", "state/b", "state/live"]
+    assert [panel.receive().topic for _ in range(3)] == ["state/a", "state/b.1", "state/live.1"]
     away = resume(survivors[0], "away")
     received = [away.receive() for _ in range(3)]
     assert [message.payload for message in received] == [b"released", b"sent", b"new"]

@@ -45,8 +45,8 @@ bool Inbound::on_publish(wire::Publish publish) {
   provenance.with_packet_id = publish.qos == 2 && agreed.is_stored;
   if (!publish.properties.empty()) provenance.wall_ms = connection_.loop().wall_ms();
   const std::string_view key = agreed.style.to_key(publish.topic, &key_);
-  provenance.meets_dotted_filter =
-      meets_dotted_filter(connection_.client().vhost()->routes->tables(), options.exchange, key);
+  provenance.meets_dotted_filter = meets_dotted_filter(
+      connection_.client().vhost()->routes->tables(), options.exchange, publish.topic, key);
   const std::string_view properties =
       to_amqp_properties(publish, agreed.style, provenance, &properties_);
   incoming_.begin(options.exchange, key, false);

@@ -57,10 +57,10 @@ struct Provenance {
   bool meets_dotted_filter = true;  // see the function of that name; true is always safe
 };
 
-// Whether a message with this key could be mistaken for one whose topic has a dot.
+// Whether the topic has no dot, but its key matches a filter that has one.
 inline bool meets_dotted_filter(const exchange::RouteTables& routes, std::string_view exchange_name,
-                                std::string_view key) {
-  return routes.mqtt_dotted_filters > 0 &&
+                                std::string_view topic, std::string_view key) {
+  return routes.mqtt_dotted_filters > 0 && topic.find('.') == topic.npos &&
          exchange::TopicMatcher::meets_dotted_filter(routes, exchange_name, key);
 }
 
