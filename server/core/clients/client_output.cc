@@ -10,11 +10,21 @@ Transport::Result ClientOutput::write(Transport& transport) {
     if (buffer().capacity() > kIdleOutput) queue_.release();
     return {};
   }
+  if (is_lost_) [[unlikely]] {
+    queue_.release();
+    return {};
+  }
   const std::size_t size_before = size();
   const Transport::Result result = transport.write(queue_);
   replies_end_ -= std::min(replies_end_, size_before - size());
   waits_for_socket_ = result.status == Transport::Status::kWait;
   return result;
+}
+
+void ClientOutput::lose() {
+  is_lost_ = true;
+  level_ = std::max(level_, Level::kFull);
+  queue_.release();
 }
 
 void ClientOutput::account(std::uint64_t budget) {
@@ -35,7 +45,7 @@ ClientOutput::Drained ClientOutput::drained() {
   Drained free;
   free.requests = level_ == Level::kHoldsRequest && !replies_wait();
   if (free.requests) level_ = Level::kFull;
-  if (size() > limit_ / 2) return free;
+  if (size() > limit_ / 2 || is_lost_) return free;
   unasked_ = 0;
   level_ = Level::kRoomy;
   free.consumers.swap(paused_);

@@ -40,6 +40,10 @@ class ClientOutput {
 
   // Writes what the transport takes. An idle connection gives its buffer back.
   Transport::Result write(Transport& transport);
+  // The client can read nothing any more. From now on write() discards the output, and consumers
+  // stay paused.
+  void lose();
+  bool is_lost() const { return is_lost_; }
   bool waits_for_socket() const { return waits_for_socket_; }
   // The socket takes more. False: nothing has waited for that.
   bool note_writable() { return std::exchange(waits_for_socket_, false); }
@@ -96,6 +100,7 @@ class ClientOutput {
   Level level_ = Level::kRoomy;
   bool waits_for_socket_ = false;
   bool relies_on_journal_ = false;
+  bool is_lost_ = false;
 };
 
 }  // namespace leveret::server

@@ -1,7 +1,10 @@
 #include "server/core/clients/socket_connection.h"
 
 #include <algorithm>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string>
+#include <sys/socket.h>
 
 #include "server/core/clients/client_consumers.h"
 #include "server/core/durability/turn_journal.h"
@@ -54,6 +57,18 @@ void SocketConnection::linger(Phase phase, MonotonicMs time) {
 void SocketConnection::end(const char* reason) {
   loop_->assert_home();
   if (has_ended()) return;
+  end_without_closing(reason);
+  transport_->close();
+}
+
+std::function<void()> SocketConnection::end_and_close_later(const char* reason) {
+  loop_->assert_home();
+  end_without_closing(reason);
+  transport_->socket().unwatch();
+  return [transport = transport_] { transport->close(); };
+}
+
+void SocketConnection::end_without_closing(const char* reason) {
   finish();
   if (const std::string problem = transport_->problem(); problem.empty()) {
     log_event(reason);
@@ -61,20 +76,38 @@ void SocketConnection::end(const char* reason) {
     log_of(LogArea::kConnection).warn("connection {}: {}", name(), problem);
   }
   reader_.stop_batching();
-  transport_->close();
   output_.queue().release();
   account_output();
 }
 
-void SocketConnection::end_if_hung_up() {
-  if (has_hung_up()) end("closed by the client while its requests were waiting");
+bool SocketConnection::has_hung_up() const {
+  loop_->assert_home();
+  return output_.is_lost() || reader_.has_seen_end() ||
+         transport_->socket().state() >= Socket::State::kClosedByPeer;
 }
 
-// A blocked publisher is not read, so the end of its stream would be noticed only after the alarm.
-// The rest of its input can be dropped, because no confirm can reach it.
-void SocketConnection::end_if_blocked_and_hung_up() {
-  if (client().throttle().holds() && !connections_of(*loop_).alarm().empty() && has_hung_up())
-    end("closed by the client while it was blocked");
+void SocketConnection::end_if_hung_up() {
+  if (!has_hung_up()) return;
+  waiting_input_.look_at_rest();
+  end("closed by the client while its requests were waiting");
+}
+
+void SocketConnection::enable_tcp_keep_alive(int idle_s) {
+  loop_->assert_home();
+  constexpr int kProbes = 3;
+  constexpr int kKernelIdleMaxS = 32767;
+  const auto set = [this](int level, int option, int value) {
+    ::setsockopt(transport_->descriptor(), level, option, &value, sizeof value);
+  };
+  // A tunnel from another node has its own settings.
+  int is_enabled = 0;
+  socklen_t size = sizeof is_enabled;
+  ::getsockopt(transport_->descriptor(), SOL_SOCKET, SO_KEEPALIVE, &is_enabled, &size);
+  if (is_enabled != 0) return;
+  set(IPPROTO_TCP, TCP_KEEPIDLE, std::min(idle_s, kKernelIdleMaxS));
+  set(IPPROTO_TCP, TCP_KEEPINTVL, std::max(idle_s / 2 / kProbes, 1));
+  set(IPPROTO_TCP, TCP_KEEPCNT, kProbes);
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
 }
 
 ConnectionState SocketConnection::report_common() {
@@ -124,7 +157,7 @@ void SocketConnection::on_ready(Socket::Ready what) {
     // Input shows that the client is alive, even if that input has to wait.
     watchdog_.note_read(loop_->now());
     reader_.on_readable();
-    end_if_blocked_and_hung_up();
+    if (client().throttle().holds()) waiting_input_.review();
   } else if (output_.note_writable()) {
     write_output();
   }
@@ -296,7 +329,13 @@ void SocketConnection::write_early() {
 }
 
 void SocketConnection::write_output() {
-  if (!try_write()) return end("connection lost");
+  if (!try_write()) {
+    if (phase() > Phase::kOpen || kind() != ConnectionKind::kClient || is_interrupted())
+      return end("connection lost");
+    // The reader ends the connection when it has handled the input that has arrived.
+    output_.lose();
+    transport_->socket().read_again();
+  }
   account_output();
   const ClientOutput::Drained drained = output_.drained();
   if (drained.requests) go_on_later();

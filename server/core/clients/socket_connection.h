@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -11,13 +12,15 @@
 #include "server/core/clients/connection.h"
 #include "server/core/clients/socket_reader.h"
 #include "server/core/clients/socket_watchdog.h"
+#include "server/core/clients/waiting_input.h"
 
 namespace leveret::server {
 
 // A connection over a byte stream. It writes the output, applies backpressure in both directions,
 // and moves to the loop of the queues that it uses. Its SocketReader reads, and its SocketWatchdog
 // enforces the timeouts. A protocol derives from it, parses the input in handle_input() and adds
-// its answers to output().
+// its answers to output(). Input that has arrived is handled even if the client has hung up, within
+// the limits of WaitingInput.
 //
 // Home loop: see Connection.
 class SocketConnection : public Connection {
@@ -42,6 +45,15 @@ class SocketConnection : public Connection {
 
   // Closes the socket and ends the connection. `reason` is for the log.
   void end(const char* reason);
+  // As end(), but the socket stays open until the result is called on this loop, or destroyed.
+  // REQUIRES: the connection has not ended.
+  std::function<void()> end_and_close_later(const char* reason);
+  // The client has closed its side, perhaps behind unread input. This costs a system call.
+  bool has_hung_up() const;
+  WaitingInput& waiting_input() { return waiting_input_; }
+  // Lets the kernel probe a client that has been silent for `idle_s`. The connection is lost if no
+  // answer comes within about half of that time.
+  void enable_tcp_keep_alive(int idle_s);
   // Enters a phase in which the socket stays open until the client closes it, or `time` has passed.
   void linger(Phase phase, MonotonicMs time = 3000);
   void log_event(std::string_view text) const;
@@ -112,6 +124,13 @@ class SocketConnection : public Connection {
   // Handles the complete requests at the start of `input` for as long as accepts_requests(), and
   // returns the rest.
   virtual std::string_view handle_input(std::string_view input) = 0;
+  // For a protocol with requests that must not wait for an alarm. look_ahead() gets the input that
+  // waits, and may handle and remove requests from the offset `from` on. It returns the offset of
+  // the first request that it has not seen completely. It must not end the connection.
+  virtual bool looks_ahead() const { return false; }
+  virtual std::size_t look_ahead(Buffer& /*input*/, std::size_t from) { return from; }
+  // Whether other clients may be waiting for messages that this connection has, or would get.
+  virtual bool keeps_others_waiting() const { return !can_move(); }
   // How many bytes the request at the start of `rest` still lacks. 0: none, or it is not known.
   virtual std::size_t missing_bytes(std::string_view /*rest*/) const { return 0; }
   // The announced size of the messages that the protocol is still assembling from its frames.
@@ -155,6 +174,7 @@ class SocketConnection : public Connection {
  private:
   friend class SocketReader;
   friend class SocketWatchdog;
+  friend class WaitingInput;
 
   struct Transferred {
     std::uint64_t bytes = 0;
@@ -163,10 +183,8 @@ class SocketConnection : public Connection {
 
   void watch_socket();
   void on_ready(Socket::Ready what);
-  // The client has closed its side, perhaps behind unread input. This costs a system call.
-  bool has_hung_up() const { return transport_->socket().state() >= Socket::State::kClosedByPeer; }
+  void end_without_closing(const char* reason);
   void end_if_hung_up() final;
-  void end_if_blocked_and_hung_up();
   bool may_read() const;
   // Input cannot be handled now, and not because of the client.
   bool input_waits() const;
@@ -188,9 +206,10 @@ class SocketConnection : public Connection {
   void try_move();
   void arrive(Loop& loop);
 
-  const std::unique_ptr<Transport> transport_;
+  const std::shared_ptr<Transport> transport_;
   SocketReader reader_;
   SocketWatchdog watchdog_{*this};
+  WaitingInput waiting_input_{*this};
   Transferred received_, sent_;
   bool dirty_ = false;                   // flush() is to come
   bool published_since_report_ = false;  // then it is among ConnectionCounters::publishers

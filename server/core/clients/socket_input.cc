@@ -37,6 +37,8 @@ SocketInput::Read SocketInput::read(Transport& transport, char* shared, std::siz
 }
 
 void SocketInput::keep(std::string_view left) {
+  inspected_ = 0;
+  has_unoffered_ = false;
   if (!kept_.empty()) return kept_.consume(kept_.size() - left.size());
   kept_.append(left);
   if (kept_.empty() && kept_.capacity() > kIdleInput) kept_.release();

@@ -24,6 +24,19 @@ class SocketInput {
   std::string_view kept() const { return kept_.view(); }
   // `left`: the end of Read::input, or of kept(), that was not handled.
   void keep(std::string_view left);
+  // Adds input that is not handled yet.
+  void append(std::string_view bytes) {
+    kept_.append(bytes);
+    has_unoffered_ = true;
+  }
+  // Whether append() has been called since the last keep().
+  bool has_unoffered() const { return has_unoffered_; }
+  // Calls look(Buffer& kept, size_t from), which returns the `from` of the next call. That is 0
+  // again after keep().
+  template <typename Look>
+  void inspect(Look look) {
+    inspected_ = look(kept_, inspected_);
+  }
   // The kept input is of no use before `missing` more bytes have come. If that is much, the socket
   // stays quiet until then, which saves the wake-ups and the copies for its parts.
   void expect(Transport& transport, std::size_t missing) {
@@ -38,7 +51,9 @@ class SocketInput {
 
  private:
   Buffer kept_;
+  std::size_t inspected_ = 0;
   int wake_at_ = 1;
+  bool has_unoffered_ = false;
 };
 
 }  // namespace leveret::server

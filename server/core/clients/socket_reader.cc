@@ -1,5 +1,7 @@
 #include "server/core/clients/socket_reader.h"
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <utility>
 
@@ -34,8 +36,12 @@ bool SocketReader::read_once(bool may_wait) {
   has_unread_ = read.status == Status::kMore;
   if (read.bytes == 0) {
     // Input that was kept for the next batch comes first. The end of the stream is read again then.
-    if (read.status == Status::kClosed && !may_wait) connection_.end("closed by the client");
-    if (read.status == Status::kLost && !may_wait) connection_.end("connection lost");
+    if (may_wait) return false;
+    if (read.status >= Status::kClosed) {
+      on_end_of_stream(read.status);
+    } else if (input_.has_unoffered()) {
+      connection_.process(input_.kept());
+    }
     return false;
   }
   connection_.count_received(read.bytes);
@@ -56,6 +62,38 @@ bool SocketReader::read_once(bool may_wait) {
   if (connection_.phase() == ConnectionPhase::kHandshake && connection_.output().empty())
     transport_.acknowledge();
   return true;
+}
+
+void SocketReader::on_end_of_stream(Transport::Status status) {
+  has_seen_end_ = true;
+  // A pause may have ended a moment ago, and left complete requests behind.
+  if (const std::size_t before = input_.kept().size(); before > 0) {
+    connection_.process(input_.kept());
+    if (connection_.has_ended()) return;
+    if (input_.kept().size() < before || !connection_.may_read())
+      return transport_.socket().read_again();
+  }
+  const bool is_lost = status == Transport::Status::kLost || connection_.output_.is_lost();
+  connection_.end(is_lost ? "connection lost" : "closed by the client");
+}
+
+void SocketReader::read_ahead(std::size_t bytes_max) {
+  // The loop's buffer may hold another connection's input at this moment.
+  std::array<char, std::size_t{16} * 1024> bytes{};
+  has_unread_ = true;
+  is_reading_ = false;
+  // The reads are counted, because a WebSocket's control frames add nothing to the input.
+  for (std::size_t reads = bytes_max / bytes.size() + 2;
+       reads > 0 && input_.kept().size() < bytes_max; --reads) {
+    const Transport::Result read =
+        transport_.read(bytes.data(), std::min(bytes.size(), bytes_max - input_.kept().size()));
+    if (read.bytes > 0) {
+      connection_.count_received(read.bytes);
+      input_.append({bytes.data(), read.bytes});
+    }
+    if (read.status >= Transport::Status::kClosed) has_seen_end_ = true;
+    if (read.status != Transport::Status::kMore) return;
+  }
 }
 
 void SocketReader::schedule_batch() {

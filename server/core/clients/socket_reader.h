@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstddef>
+
 #include "server/core/clients/read_pace.h"
 #include "server/core/clients/socket_input.h"
 #include "server/runtime/loop/timers.h"
@@ -23,12 +25,17 @@ class SocketReader {
   void suspend() { is_reading_ = false; }
   bool is_reading() const { return is_reading_; }
   void on_readable();
+  // Reads without handling, until input() keeps `bytes_max` bytes or the socket is empty.
+  void read_ahead(std::size_t bytes_max);
+  // Whether the end of the stream has been read, behind input that is still kept.
+  bool has_seen_end() const { return has_seen_end_; }
   // Must be called before the connection ends or leaves its loop.
   void stop_batching();
 
  private:
   // With `may_wait`, a few bytes are only kept for read_batch(). Returns false if none came.
   bool read_once(bool may_wait);
+  void on_end_of_stream(Transport::Status status);
   void schedule_batch();
   void read_batch();
 
@@ -38,6 +45,7 @@ class SocketReader {
   SocketInput input_;
   TimerId batch_timer_;
   bool is_reading_ = false;
+  bool has_seen_end_ = false;
   bool has_unread_ = false;  // the socket may have input that it will not report again
 };
 

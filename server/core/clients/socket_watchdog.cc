@@ -38,7 +38,7 @@ void SocketWatchdog::check() {
     return;
   }
   if (connection_.phase() == ConnectionPhase::kHandshake) return check_handshake();
-  connection_.end_if_blocked_and_hung_up();
+  connection_.waiting_input_.review();
   if (connection_.is_open()) check_memory();
   if (!connection_.has_ended()) check_heartbeats();
 }
@@ -46,11 +46,20 @@ void SocketWatchdog::check() {
 void SocketWatchdog::check_handshake() {
   // The socket is not read while the login waits. Ending the connection drops that work.
   if (connection_.is_paused() && connection_.client().vhost() == nullptr &&
-      connection_.has_hung_up())
+      connection_.has_hung_up() && !has_requests_behind_login())
     return connection_.end("closed by the client during its login");
   if (now() < deadline_) return;
   log_of(LogArea::kConnection).warn("connection {}: handshake took too long", connection_.name());
   connection_.end("handshake timeout");
+}
+
+// A sensor may send its login and a message, and hang up without waiting for an answer.
+bool SocketWatchdog::has_requests_behind_login() {
+  // A client that gives up may still send MQTT's DISCONNECT or a line end. Any message is longer.
+  constexpr std::size_t kFarewellBytesMax = 4;
+  constexpr std::size_t kSampleBytes = 1024;
+  connection_.reader_.read_ahead(kSampleBytes);
+  return connection_.reader_.input().kept().size() > kFarewellBytesMax;
 }
 
 void SocketWatchdog::check_heartbeats() {

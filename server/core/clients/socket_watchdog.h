@@ -25,6 +25,7 @@ class SocketWatchdog {
  private:
   MonotonicMs now() const;
   void check_handshake();
+  bool has_requests_behind_login();
   void check_heartbeats();
   void check_memory();
   void close_for_unread_output(MonotonicMs unread_ms);

@@ -138,6 +138,9 @@ bool Relay::splice(ConnectionId id, Pair& pair) {
   if (down == CopyResult::kOpen) {
     const CopyResult up = copy_bytes(*pair.client, pair.to_leader, *pair.leader);
     if (up != CopyResult::kSourceEnded) return up == CopyResult::kOpen;
+  } else {
+    // The client has gone, but the leader still gets what has arrived from it.
+    while (read_for_relay(pair.to_leader, *pair.client).bytes > 0) continue;
   }
   pair.phase = Pair::Phase::kClosing;
   pair.client.reset();
