@@ -39,6 +39,14 @@ const std::string& path_for(ListenerProtocol carried, const config::WebSocketSet
   return carried == ListenerProtocol::kMqtt ? settings.mqtt_path : settings.stomp_path;
 }
 
+// Paho connects to /mqtt unless it is given a path, and MQTT.js to /. An operator who has chosen a
+// path gets only that one.
+bool is_usual_mqtt_path(std::string_view path, ListenerProtocol carried,
+                        const config::WebSocketSettings& settings) {
+  return carried == ListenerProtocol::kMqtt && (path == "/mqtt" || path == "/") &&
+         settings.mqtt_path == config::WebSocketSettings().mqtt_path;
+}
+
 // The best subprotocol that the client offers. Empty: it offers none that fits.
 std::string_view choose_subprotocol(const HttpRequest& request, ListenerProtocol carried) {
   static constexpr auto kOfAmqp = std::to_array<std::string_view>({"amqp"});
@@ -96,7 +104,8 @@ UpgradeAnswer refuse_upgrade(int status, const std::string& problem) {
 UpgradeAnswer answer_upgrade(const HttpRequest& request, ListenerProtocol carried,
                              const config::WebSocketSettings& settings) {
   const std::string_view path = split_at(request.target, '?').first;
-  if (const std::string& expected = path_for(carried, settings); path != expected) {
+  if (const std::string& expected = path_for(carried, settings);
+      path != expected && !is_usual_mqtt_path(path, carried, settings)) {
     return refuse_upgrade(
         404, fmt::format("there is nothing at {}; connect to {}", shown_safely(path), expected));
   }
