@@ -75,7 +75,7 @@ std::string password_mechanisms(const config::LoginMethods& methods) {
 
 // The store has given the loop its TurnJournal.
 void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsage>& gather_usage,
-               const std::string& node) {
+               const std::string& node, bool is_clustered) {
   add_stream_part(loop, store.streams());
   loop.add_part<LoopRoutes>(loop, node);
   loop.add_part<Paging>(loop);
@@ -89,7 +89,7 @@ void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsag
   });
   loop.add_part<Users>();
   loop.add_part<RetainedMessages>(loop, retained_store_of(loop.loops()));
-  add_mqtt_part(loop);
+  add_mqtt_part(loop, is_clustered);
   // It must outlive the connections, whose transactions may hold gathers.
   loop.add_part<LoopGathers>(loop, gather_usage);
   loop.add_part<LoopConnections>(loop);
@@ -133,7 +133,8 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   auto& losses = control_loop().add_part<LossRegister>(clock);
   const auto gather_usage = std::make_shared<GatherUsage>();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {
-    add_parts(loops_.at(i), *store_, gather_usage, node_name(settings));
+    add_parts(loops_.at(i), *store_, gather_usage, node_name(settings),
+              /*is_clustered=*/replication_.controls.lease_until != nullptr);
     queues_of(loops_.at(i)).set_loss_register(losses);
     if (const auto* lease = replication_.controls.lease_until)
       queues_of(loops_.at(i)).set_lease(*lease);
@@ -223,7 +224,8 @@ void Broker::start() {
   control_loop().flush_outboxes();
   open_ports();
   alarms_->start();
-  // An alarm reaches the loops before their first connection.
+  restore_mqtt_wills(control_loop());
+  // An alarm and the wills reach the loops before their first connection.
   control_loop().flush_outboxes();
   store_->start();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) {

@@ -217,6 +217,8 @@ inline constexpr YamlKey kMqttKeys[] = {
     {"prefetch", kNumber},
     {"receive_max", kNumber},
     {"topic_alias_max", kNumber},
+    {"keep_alive_max", kNumber},
+    {"will_grace", kNumber},
     {"session_expiry_max", kNumber},
     {"packet_max_before_login", kNumber},
     {"packet_max", kNumber},

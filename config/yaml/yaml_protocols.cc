@@ -20,6 +20,7 @@ namespace {
 constexpr std::uint64_t kMqttPacketMax = 268'435'455;
 // A smaller limit could refuse an ordinary login.
 constexpr std::uint64_t kPacketMin = 128;
+constexpr std::int64_t kWillGraceMaxMs = 3'600'000;
 
 template <typename Number>
 void read_count(const YamlFields& fields, std::string_view key, std::int64_t min, Number* out) {
@@ -83,6 +84,13 @@ std::uint32_t read_session_expiry(const YamlValue& value) {
   return static_cast<std::uint32_t>(ms / 1000);
 }
 
+std::uint16_t read_keep_alive(const YamlValue& value) {
+  if (value.is_unlimited()) return 0;
+  const std::int64_t ms = value.duration_ms(std::int64_t{UINT16_MAX} * 1000, /*bare_unit_ms=*/1000);
+  if (ms % 1000 != 0) value.fail_expected("whole seconds, or unlimited");
+  return static_cast<std::uint16_t>(ms / 1000);
+}
+
 MqttSettings read_mqtt(const YamlValue& value, const Settings& settings) {
   const YamlFields fields(value, yaml_keys::kMqtt);
   MqttSettings result;
@@ -97,6 +105,12 @@ MqttSettings read_mqtt(const YamlValue& value, const Settings& settings) {
   read_count(fields, "prefetch", 1, &result.prefetch);
   read_count(fields, "receive_max", 1, &result.receive_max);
   read_count(fields, "topic_alias_max", 0, &result.topic_alias_max);
+  if (const auto most = fields.find("keep_alive_max"))
+    result.keep_alive_max_s = read_keep_alive(*most);
+  if (const auto grace = fields.find("will_grace")) {
+    result.will_grace_ms =
+        static_cast<std::uint32_t>(grace->duration_ms(kWillGraceMaxMs, /*bare_unit_ms=*/1000));
+  }
   if (const auto expiry = fields.find("session_expiry_max"))
     result.session_expiry_max_s = read_session_expiry(*expiry);
   read_packet_size(fields, "packet_max_before_login", kMqttPacketMax,

@@ -237,6 +237,7 @@ bool next_property(std::string_view* rest, Property* out) {
     case kRequestResponseInformation:
       out->number = reader.integer(1);
       break;
+    case kServerKeepAlive:
     case kReceiveMaximum:
     case kTopicAliasMaximum:
     case kTopicAlias:

@@ -90,6 +90,7 @@ void append_property(std::string* list, const Property& property) {
     case PropertyId::kRequestResponseInformation:
       cursor.octet(static_cast<std::uint8_t>(property.number));
       break;
+    case PropertyId::kServerKeepAlive:
     case PropertyId::kReceiveMaximum:
     case PropertyId::kTopicAliasMaximum:
     case PropertyId::kTopicAlias:

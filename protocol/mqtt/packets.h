@@ -82,6 +82,7 @@ enum class PropertyId : std::uint8_t {
   kSubscriptionId = 11,
   kSessionExpiry = 17,
   kAssignedClientId = 18,
+  kServerKeepAlive = 19,
   kAuthenticationMethod = 21,
   kAuthenticationData = 22,
   kRequestProblemInformation = 23,

@@ -11,7 +11,8 @@ CONNECT, CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBSCRIBE, SUBACK, U
 PROPERTIES = {"format": (1, 1), "expiry": (2, 4), "content_type": (3, 0), "response_topic": (8, 0),
               "correlation": (9, 0), "subscription_id": (11, None), "session_expiry": (17, 4), "client_id": (18, 0),
               "method": (21, 0), "will_delay": (24, 4), "reason": (31, 0), "receive_max": (33, 2),
-              "alias_max": (34, 2), "alias": (35, 2), "user": (38, 0), "packet_max": (39, 4)}
+              "alias_max": (34, 2), "alias": (35, 2), "user": (38, 0), "packet_max": (39, 4),
+              "keep_alive": (19, 2)}
 NAMES = {number: name for name, (number, _) in PROPERTIES.items()}
 Message = namedtuple("Message", "topic payload qos id dup retain properties")
 
@@ -80,14 +81,14 @@ class Client:
     """`will` is (topic, properties). With `keep`, the session is resumed and lasts for an hour."""
 
     def __init__(self, address, client_id="", version=5, keep=False, login=("guest", "guest"), will=None,
-                 keep_alive=0, code=0, **properties):
+                 keep_alive=0, code=0, will_retain=False, **properties):
         self.socket = socket.create_connection(address, 60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.stream = self.socket.makefile("rb")
         self.version, self.last_id, self.early = version, 0, []
         flags, payload = 0 if keep else 2, sized(client_id)
         if will:
-            flags |= 0x0C
+            flags |= 0x0C | will_retain << 5
             payload += self.encode(will[1]) + sized(will[0]) + sized("gone")
         if login:
             flags |= 0xC0

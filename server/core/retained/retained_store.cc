@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/base/thread.h"
+#include "server/core/retained/will_vhost.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -45,6 +46,7 @@ RetainedStore::RetainedStore(const std::string& directory, config::DatabaseFiles
     : clock_(clock),
       change_at_start_(retained::random_change_number()),
       writer_(directory, files, clock) {
+  add_vhost(will_vhost());
   if (!writer_.open_existing()) return;
   const Lock lock(mutex_);
   is_usage_known_ = writer_.usage().has_value();
@@ -78,7 +80,7 @@ void RetainedStore::set_limits(const RetainedAmount& limits) {
 void RetainedStore::set_vhosts(const std::set<std::string>& names) {
   const Lock lock(mutex_);
   for (auto at = vhosts_.begin(); at != vhosts_.end();) {
-    if (names.contains(at->first)) {
+    if (names.contains(at->first) || at->first == will_vhost()) {
       ++at;
       continue;
     }
@@ -181,7 +183,9 @@ bool RetainedStore::is_congested() const {
 
 RetainedUsage RetainedStore::usage() const {
   const Lock lock(mutex_);
-  return usage_;
+  RetainedUsage of_vhosts = usage_;
+  of_vhosts.erase(will_vhost());
+  return of_vhosts;
 }
 
 void RetainedStore::run() {
@@ -240,7 +244,9 @@ void RetainedStore::write(Work& work) {
   publish_usage(work.last_change);
   waiting_bytes_ -= weight;
   for (const Change& change : work.changes) {
-    if (change.kind == Change::Kind::kPut && change.result != RetainResult::kStored) ++refusals_;
+    if (change.kind == Change::Kind::kPut && change.result != RetainResult::kStored &&
+        change.vhost != will_vhost())
+      ++refusals_;
     if (change.done) change.done(change.result);
   }
   work.changes.clear();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "server/core/retained/retained_file.h"
+#include "server/core/retained/will_vhost.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::retained {
@@ -68,7 +69,8 @@ void RetainedWriter::apply(std::span<Change> changes, const RetainedAmount& limi
   for (const std::string& vhost : vhosts_to_remove_) opened.remove_vhost(vhost);
   for (Change& change : changes) {
     if (change.kind == Change::Kind::kRemoveVhost) opened.remove_vhost(change.vhost);
-    if (change.kind == Change::Kind::kPut && !opened.put(change.vhost, change.row, limits, now))
+    const RetainedAmount most = change.vhost == will_vhost() ? RetainedAmount() : limits;
+    if (change.kind == Change::Kind::kPut && !opened.put(change.vhost, change.row, most, now))
       change.result = RetainResult::kLimit;
   }
   opened.commit();

@@ -1,5 +1,8 @@
 #include "server/frontends/mqtt/client_ids.h"
 
+#include <algorithm>
+#include <cstddef>
+
 namespace leveret::server::mqtt {
 
 ConnectionId ClientIds::claim(const Key& key, ConnectionId connection) {
@@ -13,34 +16,94 @@ void ClientIds::release(const Key& key, ConnectionId connection) {
   if (at != connections_.end() && at->second == connection) connections_.erase(at);
 }
 
-void ClientIds::leave_will(WillOwner owner, Will will, std::uint32_t delay_s) {
+bool ClientIds::decide_will(const Key& key, bool session_resumed) {
   loop_.assert_home();
-  if (delay_s == 0) return publish_will(std::move(owner), std::move(will));
-  const Key key{owner.vhost, owner.client_id};
-  const TimerId timer = loop_.call_at(loop_.now() + MonotonicMs{delay_s} * 1000,
-                                      [this, key](Loop&) { end_delay(key, /*publishes=*/true); });
-  wills_.emplace(key, DelayedWill{std::move(owner), std::move(will), timer});
+  if (const auto delayed = wills_.find(key); delayed != wills_.end())
+    end_delay(key, !session_resumed && loop_.now() >= delayed->second.grace_until);
+  if (const auto due = due_wills_.find(key); due != due_wills_.end()) due->second->publish_now();
+  return !due_wills_.contains(key);
 }
 
-void ClientIds::decide_will(const Key& key, bool session_resumed) {
+void ClientIds::store_will(const StoredWill& stored, WillStore::Written then) {
   loop_.assert_home();
-  end_delay(key, !session_resumed);
-  if (const auto due = due_wills_.find(key); due != due_wills_.end()) due->second->publish_now();
+  publishing_.erase({stored.owner.vhost, stored.owner.client_id});
+  store_.save(stored, std::move(then));
+}
+
+void ClientIds::discard_will(const Key& key, WillStore::Written then) {
+  loop_.assert_home();
+  store_.erase(key.first, key.second, std::move(then));
+}
+
+void ClientIds::leave_will(StoredWill stored, bool is_interrupted) {
+  loop_.assert_home();
+  // In a cluster, the client can return through another node. A single broker may stay down.
+  if (is_interrupted && is_clustered_) return begin_delay(std::move(stored), will_grace_ms());
+  if (stored.will.delay_s > 0) return begin_delay(std::move(stored), /*grace_ms=*/0);
+  publish_will(std::move(stored));
+}
+
+void ClientIds::restore_will(StoredWill stored) {
+  loop_.assert_home();
+  const MonotonicMs grace_ms = stored.due_at_ms == 0 ? will_grace_ms() : 0;
+  begin_delay(std::move(stored), grace_ms);
+}
+
+void ClientIds::note_publishing(const Key& key, ConnectionId publisher) {
+  loop_.assert_home();
+  due_wills_.erase(key);
+  publishing_[key] = publisher;
+}
+
+void ClientIds::note_published(const Key& key, ConnectionId publisher) {
+  loop_.assert_home();
+  const auto at = publishing_.find(key);
+  if (at == publishing_.end() || at->second != publisher) return;
+  publishing_.erase(at);
+  discard_will(key, {});
+}
+
+MonotonicMs ClientIds::will_grace_ms() const {
+  return connections_of(loop_).settings()->mqtt.will_grace_ms;
+}
+
+void ClientIds::begin_delay(StoredWill stored, MonotonicMs grace_ms) {
+  MonotonicMs delay_ms = MonotonicMs{stored.will.delay_s} * 1000;
+  // A leader that hands over leaves the will as it is, so that its successor grants the grace.
+  const bool hands_over = grace_ms > 0 && loop_.loops().stopping();
+  if (stored.due_at_ms != 0) {
+    // The clock may have been set back.
+    delay_ms = std::clamp<MonotonicMs>(stored.due_at_ms - loop_.wall_ms(), 0, delay_ms);
+  } else if (delay_ms > grace_ms && !hands_over) {
+    stored.due_at_ms = loop_.wall_ms() + delay_ms;
+    store_.save(stored);
+  }
+  const Key key{stored.owner.vhost, stored.owner.client_id};
+  // The first loop iteration restores the queues, and may have taken long.
+  const MonotonicMs now = loop_.clock().now_ms();
+  const TimerId timer = loop_.call_at(now + std::max(delay_ms, grace_ms), [this, key](Loop& loop) {
+    if (!loop.loops().stopping()) end_delay(key, /*publishes=*/true);
+  });
+  wills_.emplace(key, DelayedWill{std::move(stored), routes_of(loop_).find(key.first),
+                                  grace_ms == 0 ? 0 : now + grace_ms, timer});
 }
 
 void ClientIds::end_delay(const Key& key, bool publishes) {
   const auto node = wills_.extract(key);
   if (node.empty()) return;
-  const DelayedWill& delayed = node.mapped();
+  DelayedWill& delayed = node.mapped();
   loop_.cancel_timer(delayed.timer);
-  if (publishes) publish_will(delayed.owner, delayed.will);
+  if (publishes && delayed.vhost.lock() == routes_of(loop_).find(key.first))
+    return publish_will(std::move(delayed.stored));
+  discard_will(key, {});
 }
 
-void ClientIds::publish_will(WillOwner owner, Will will) {
+void ClientIds::publish_will(StoredWill stored) {
   // A waiting will takes more memory than a message, and cannot be paged out.
   constexpr std::size_t kWaitingMax = 1000;
-  const Key key{owner.vhost, owner.client_id};
-  const auto publisher = std::make_shared<WillPublisher>(loop_, std::move(owner), std::move(will));
+  const Key key{stored.owner.vhost, stored.owner.client_id};
+  const auto publisher =
+      std::make_shared<WillPublisher>(loop_, std::move(stored.owner), std::move(stored.will));
   due_wills_[key] = publisher.get();
   connections_of(loop_).accept(publisher);
   if (due_wills_.size() > kWaitingMax) publisher->publish_now();

@@ -1,51 +1,68 @@
 #pragma once
 
-#include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "server/frontends/mqtt/will.h"
+#include "server/frontends/mqtt/will_store.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server::mqtt {
 
-// The client ids whose home is one loop: the connection that has each, and the wills that
-// wait. See home_of_client().
+// The client ids whose home is one loop: the connection that has each, and its will. See
+// home_of_client(). A will is stored from CONNECT until it is dropped, or its message is durable.
 //
 // Home loop: the one that has it as a part.
 class ClientIds {
  public:
   using Key = std::pair<std::string, std::string>;  // vhost and client id
 
-  explicit ClientIds(Loop& loop) : loop_(loop) {}
+  ClientIds(Loop& loop, bool is_clustered) : loop_(loop), is_clustered_(is_clustered) {}
 
   // Returns the connection that had the id before, or 0. The caller closes it.
   ConnectionId claim(const Key& key, ConnectionId connection);
   // Does nothing if another connection has claimed the id since.
   void release(const Key& key, ConnectionId connection);
 
-  void leave_will(WillOwner owner, Will will, std::uint32_t delay_s);
-  // The client has connected again. A delayed will is dropped if its session goes on. Any other is
-  // published now, so that it cannot follow the messages of the new connection.
-  void decide_will(const Key& key, bool session_resumed);
-  // The WillPublisher has ended.
-  void forget_will(const Key& key) { due_wills_.erase(key); }
+  // The client has connected again. Its earlier will is dropped within mqtt.will_grace, or if it is
+  // delayed and the session goes on. Any other is published now, so that it cannot follow the
+  // messages of the new connection. False: that takes a moment, and the call must be repeated.
+  bool decide_will(const Key& key, bool session_resumed);
+  // These two are for a connected client, after decide_will().
+  void store_will(const StoredWill& stored, WillStore::Written then);
+  void discard_will(const Key& key, WillStore::Written then);
+  // The connection has ended. `is_interrupted`: see Connection.
+  void leave_will(StoredWill stored, bool is_interrupted);
+  // For a will that the previous broker has left.
+  void restore_will(StoredWill stored);
+
+  // These two are called by each WillPublisher, in this order.
+  void note_publishing(const Key& key, ConnectionId publisher);
+  void note_published(const Key& key, ConnectionId publisher);
 
  private:
   struct DelayedWill {
-    WillOwner owner;
-    Will will;
+    StoredWill stored;
+    std::weak_ptr<const VhostView> vhost;  // a new vhost of the same name does not get the will
+    MonotonicMs grace_until = 0;
     TimerId timer;
   };
 
+  MonotonicMs will_grace_ms() const;
+  void begin_delay(StoredWill stored, MonotonicMs grace_ms);
   void end_delay(const Key& key, bool publishes);
-  void publish_will(WillOwner owner, Will will);
+  void publish_will(StoredWill stored);
 
   Loop& loop_;
+  const bool is_clustered_;
+  WillStore store_{loop_};
   std::map<Key, ConnectionId> connections_;
   std::map<Key, DelayedWill> wills_;
   std::map<Key, WillPublisher*> due_wills_;  // owned by LoopConnections
+  // The publishers whose message is not durable yet, and whose will is still the stored one.
+  std::map<Key, ConnectionId> publishing_;
 };
 
 }  // namespace leveret::server::mqtt

@@ -184,13 +184,31 @@ void ConnectSteps::take_over() {
   if (home_of_client(terms_.client_id, loop.loops().count()) != loop.index())
     return connection_.fail(Reason::kServerUnavailable, "the session's event loop was not reached");
   connection_.has_client_id_ = true;
-  const ConnectionId earlier =
-      loop.part<ClientIds>().claim({terms_.vhost, terms_.client_id}, connection_.id());
+  predecessor_ = loop.part<ClientIds>().claim({terms_.vhost, terms_.client_id}, connection_.id());
+  constexpr int kPollsMax = 1000;
+  await_predecessor(kPollsMax);
+}
+
+// A client that has hung up may be back before its last packets have been handled.
+void ConnectSteps::await_predecessor(int polls_left) {
+  constexpr MonotonicMs kPollMs = 5;
+  auto* other = connections_of(connection_.loop()).find_as<MqttConnection>(predecessor_);
+  if (other != nullptr && other->has_hung_up()) {
+    if (polls_left > 0 && !other->client().throttle().is_blocked())
+      return connection_.pause_for(kPollMs,
+                                   [this, polls_left] { await_predecessor(polls_left - 1); });
+    other->waiting_input().look_at_rest();
+  }
+  end_predecessor();
+  open_stored_session();
+}
+
+void ConnectSteps::end_predecessor() {
   // It gives its messages back at once. What it sends to the control loop comes before the request
   // of this connection.
-  if (auto* other = connections_of(loop).find_as<MqttConnection>(earlier))
+  const ConnectionId id = std::exchange(predecessor_, {});
+  if (auto* other = connections_of(connection_.loop()).find_as<MqttConnection>(id))
     other->fail(Reason::kSessionTakenOver, "another connection has taken over the client id");
-  open_stored_session();
 }
 
 void ConnectSteps::open_stored_session() {
@@ -201,7 +219,7 @@ void ConnectSteps::open_stored_session() {
 void ConnectSteps::on_session_opened(const SessionQueues& queues) {
   if (queues.error) return connection_.fail(reason_for(*queues.error), queues.error->text);
   session_present_ = queues.resumed;
-  if (!queues.queue) return accept();
+  if (!queues.queue) return replace_will();
   // A session with a short expiry may have ended while the answer was on its way.
   const SessionQueue session(connection_.loop(), *queues.queue);
   if (!session || session.is_leaving()) {
@@ -211,7 +229,29 @@ void ConnectSteps::on_session_opened(const SessionQueues& queues) {
   }
   connection_.agreed_.is_stored = true;
   if (queues.ledger) connection_.ledger_ = std::make_unique<Ledger>(connection_, *queues.ledger);
-  connection_.subscriptions().resume(queues.bindings, [this] { await_ledger(); });
+  connection_.subscriptions().resume(queues.bindings, [this] { replace_will(); });
+}
+
+void ConnectSteps::replace_will() {
+  Loop& loop = connection_.loop();
+  auto& ids = loop.part<ClientIds>();
+  constexpr MonotonicMs kPollMs = 2;
+  if (!ids.decide_will({terms_.vhost, terms_.client_id}, session_present_))
+    return connection_.pause_for(kPollMs, [this] { replace_will(); });
+  const auto& will = packet_.will;
+  if (!will) return await_ledger();
+  connection_.will_ = std::make_unique<Will>(
+      Will{std::string(will->topic), std::string(will->payload), std::string(will->properties),
+           will->qos, will->retain, packet_.will_delay_s});
+  // A full disk may delay the write, and this client may be the subscriber that frees space.
+  if (store_is_full(loop)) {
+    ids.store_will(connection_.will_to_store(), {});
+    return await_ledger();
+  }
+  const auto store = [this, &ids](Loop& here, const Reply<Done>& reply) {
+    ids.store_will(connection_.will_to_store(), [&here, reply] { reply(here, {}); });
+  };
+  connection_.ask<Done>(loop.index(), store, [this](Done) { await_ledger(); });
 }
 
 void ConnectSteps::await_ledger() {
@@ -231,18 +271,21 @@ void ConnectSteps::await_ledger() {
   accept();
 }
 
+void ConnectSteps::impose_keep_alive(std::string* properties) {
+  const std::uint16_t max_s = connection_.options().keep_alive_max_s;
+  if (max_s == 0 || (packet_.keep_alive_s != 0 && packet_.keep_alive_s <= max_s)) return;
+  // An older client cannot be told, so it would be closed whenever it has nothing to send.
+  if (packet_.version != wire::Version::k5) return connection_.enable_tcp_keep_alive(max_s);
+  connection_.agreed_.keep_alive_s = max_s;
+  wire::append_property(properties, {wire::PropertyId::kServerKeepAlive, max_s});
+}
+
 void ConnectSteps::accept() {
   using wire::PropertyId;
   const config::MqttSettings& options = connection_.options();
   const Agreement& agreed = connection_.agreed();
-  connection_.loop().part<ClientIds>().decide_will({terms_.vhost, terms_.client_id},
-                                                   session_present_);
-  if (const auto& will = packet_.will) {
-    connection_.will_ = std::make_unique<Will>(
-        Will{std::string(will->topic), std::string(will->payload), std::string(will->properties),
-             will->qos, will->retain, packet_.will_delay_s});
-  }
   std::string properties;
+  impose_keep_alive(&properties);
   if (packet_.client_id.empty())
     wire::append_property(&properties, {PropertyId::kAssignedClientId, 0, terms_.client_id});
   if (agreed.expiry_s != packet_.session_expiry_s)

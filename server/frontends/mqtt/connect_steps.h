@@ -22,6 +22,8 @@ class ConnectSteps {
   void start();
   // After the move to the loop of the client id. Does nothing at other times.
   void go_on_at_home();
+  // Closes the connection that had the client id before, if it is still there.
+  void end_predecessor();
 
  private:
   bool choose_client_id();
@@ -31,9 +33,12 @@ class ConnectSteps {
   void open_vhost();
   void check_access();
   void take_over();
+  void await_predecessor(int polls_left);
   void open_stored_session();
   void on_session_opened(const SessionQueues& queues);
+  void replace_will();
   void await_ledger();
+  void impose_keep_alive(std::string* properties);
   void accept();
 
   MqttConnection& connection_;
@@ -41,6 +46,7 @@ class ConnectSteps {
   const std::uint8_t flags_;
   protocol::mqtt::Connect packet_;  // views into body_
   SessionTerms terms_;
+  ConnectionId predecessor_ = {};
   bool is_moving_ = false;
   bool session_present_ = false;
   int attempts_ = 0;

@@ -1,6 +1,7 @@
 #include "server/frontends/mqtt/mqtt_connection.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 
 #include "protocol/mqtt/encoder.h"
@@ -13,8 +14,17 @@
 
 namespace leveret::server {
 
-void add_mqtt_part(Loop& loop) {
-  loop.add_part<mqtt::ClientIds>(loop);
+void add_mqtt_part(Loop& loop, bool is_clustered) {
+  loop.add_part<mqtt::ClientIds>(loop, is_clustered);
+}
+
+void restore_mqtt_wills(Loop& control) {
+  for (mqtt::StoredWill& found : mqtt::read_stored_wills(control.loops())) {
+    const std::uint16_t home = mqtt::home_of_client(found.owner.client_id, control.loops().count());
+    control.send(home, Task([stored = std::move(found)](Loop& loop) mutable {
+                   loop.part<mqtt::ClientIds>().restore_will(std::move(stored));
+                 }));
+  }
 }
 
 std::shared_ptr<Connection> make_mqtt_connection(Loop& loop, ConnectionId id,
@@ -62,6 +72,42 @@ std::string_view MqttConnection::handle_input(std::string_view input) {
     if (subscriptions_.has_batch()) subscriptions_.commit_before(wire::peek_frame(input));
   }
   return input;
+}
+
+// Answers and removes each PINGREQ. A DISCONNECT stays in the input, but discards the will at once,
+// because the connection may end before its turn.
+std::size_t MqttConnection::look_ahead(Buffer& input, std::size_t from) {
+  std::string_view rest = input.view().substr(from);
+  for (wire::Frame frame = wire::peek_frame(rest); frame.status == wire::Frame::Status::kComplete;
+       frame = wire::peek_frame(rest)) {
+    if (frame.type == wire::PacketType::kDisconnect) {
+      if (will_ && discards_will(frame)) {
+        will_.reset();
+        loop().part<ClientIds>().discard_will({client().vhost_name(), client_id()}, {});
+      }
+      break;
+    }
+    if (frame.type == wire::PacketType::kPingreq && !wire::decode_ping(frame)) {
+      wire::write_pingresp(output().buffer());
+      touch_output();
+    } else {
+      std::memmove(input.data() + from, rest.data(), frame.size);
+      from += frame.size;
+    }
+    rest.remove_prefix(frame.size);
+  }
+  if (from + rest.size() < input.size()) {
+    std::memmove(input.data() + from, rest.data(), rest.size());
+    input.truncate(from + rest.size());
+  }
+  return from;
+}
+
+bool MqttConnection::discards_will(const wire::Frame& frame) const {
+  wire::Disconnect disconnect;
+  return !wire::decode_disconnect(frame, agreed_.version, &disconnect) &&
+         disconnect.reason == Reason::kSuccess &&
+         (agreed_.expiry_s != 0 || disconnect.session_expiry_s.value_or(0) == 0);
 }
 
 bool MqttConnection::admits(const wire::Frame& frame, std::size_t received) {
@@ -141,6 +187,14 @@ void MqttConnection::on_joined_loop() {
 // SocketConnection allows two and a half intervals of silence, and MQTT one and a half.
 MonotonicMs MqttConnection::heartbeat_interval_ms() const {
   return stage_ == Stage::kConnected ? MonotonicMs{agreed_.keep_alive_s} * 600 : 0;
+}
+
+// The client's PINGREQ may be behind more messages than the broker can read during an alarm.
+// Without an answer, the client would reconnect and lose those messages.
+void MqttConnection::send_heartbeat() {
+  if (agreed_.keep_alive_s == 0 || !waiting_input().is_out_of_sight()) return;
+  wire::write_pingresp(output().buffer());
+  touch_output();
 }
 
 void MqttConnection::on_heartbeats_missed() {
@@ -255,11 +309,16 @@ void MqttConnection::on_disconnect(const wire::Disconnect& disconnect) {
     if (std::exchange(agreed_.expiry_s, expiry_s) != expiry_s && expiry_s != 0)
       set_session_expiry(*this, agreed_.expiry_s);
   }
-  if (disconnect.reason == Reason::kSuccess) will_.reset();
+  const bool drops_will = will_ && disconnect.reason == Reason::kSuccess;
+  if (drops_will) will_.reset();
   if (inbound_) inbound_->write_acks();
   stage_ = Stage::kClosing;
   flush();
-  end("closed by the client");
+  if (!drops_will) return end("closed by the client");
+  // Once the client sees the socket close, no crash can bring its will back.
+  loop().part<ClientIds>().discard_will(
+      {client().vhost_name(), client_id()},
+      has_ended() ? WillStore::Written() : end_and_close_later("closed by the client"));
 }
 
 void MqttConnection::release_messages(LoopSet* loops) {
@@ -269,17 +328,18 @@ void MqttConnection::release_messages(LoopSet* loops) {
   if (ledger_) ledger_->release();
   if (inbound_) inbound_->pass_on_counts();
   if (has_client_id_) loop().part<ClientIds>().release({client().vhost_name(), client_id()}, id());
-  if (will_) leave_will();
+  if (connect_) connect_->end_predecessor();
+  if (will_) loop().part<ClientIds>().leave_will(will_to_store(), is_interrupted());
   if (agreed_.is_stored && agreed_.expiry_s == 0) set_session_expiry(*this, agreed_.expiry_s);
 }
 
-void MqttConnection::leave_will() {
-  WillOwner owner{client().identity(), client().vhost_name(), client_id(),
-                  options().exchange,  agreed_.style,         publisher_terms()};
-  owner.terms.channel = {};
+StoredWill MqttConnection::will_to_store() const {
+  StoredWill stored{{client().identity(), client().vhost_name(), client_id(), options().exchange,
+                     agreed_.version},
+                    *will_};
   // The end of the session cuts the delay short.
-  const std::uint32_t delay_s = std::min(will_->delay_s, agreed_.expiry_s);
-  loop().part<ClientIds>().leave_will(std::move(owner), std::move(*will_), delay_s);
+  stored.will.delay_s = std::min(will_->delay_s, agreed_.expiry_s);
+  return stored;
 }
 
 }  // namespace leveret::server::mqtt

@@ -13,6 +13,7 @@
 #include "server/core/clients/incoming_publish.h"
 #include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/socket_connection.h"
+#include "server/frontends/mqtt/client_protocol.h"
 #include "server/frontends/mqtt/outbound.h"
 #include "server/frontends/mqtt/subscriptions.h"
 
@@ -21,6 +22,7 @@ namespace leveret::server::mqtt {
 class ConnectSteps;
 class Inbound;
 class Ledger;
+struct StoredWill;
 struct Will;
 
 // What CONNECT and CONNACK have agreed on.
@@ -61,10 +63,7 @@ class MqttConnection final : public SocketConnection {
 
   const config::MqttSettings& options() const { return settings().mqtt; }
   const Agreement& agreed() const { return agreed_; }
-  const ClientProtocol& client_protocol() const {
-    if (agreed_.version == wire::Version::k5) return kMqtt5;
-    return agreed_.version == wire::Version::k311 ? kMqtt311 : kMqtt31;
-  }
+  const ClientProtocol& client_protocol() const { return client_protocol_of(agreed_.version); }
   const std::string& client_id() const { return client().client_id(); }
   SessionPlace place() const { return {options().exchange, agreed_.style, client_id()}; }
   // The API and the metrics find message rates and consumers on channels, so there is one.
@@ -105,11 +104,15 @@ class MqttConnection final : public SocketConnection {
   enum class Stage : std::uint8_t { kNew, kConnecting, kConnected, kClosing };
 
   std::string_view handle_input(std::string_view input) override;
+  bool looks_ahead() const override { return stage_ == Stage::kConnected; }
+  std::size_t look_ahead(Buffer& input, std::size_t from) override;
+  // The first consumer is that of the client's own session, and any other one that of a group.
+  bool keeps_others_waiting() const override { return channel_.all().size() > 1; }
   void on_publish_outcome(const PublishedMail& mail) override;
   void write_collected() override;
   void send_blocked(bool /*blocked*/, const std::string& /*reason*/) override {}
   MonotonicMs heartbeat_interval_ms() const override;
-  void send_heartbeat() override {}
+  void send_heartbeat() override;
   void on_heartbeats_missed() override;
   bool can_move() const override { return stage_ == Stage::kConnecting; }
   void on_leaving_loop() override {}
@@ -123,7 +126,9 @@ class MqttConnection final : public SocketConnection {
   // True: there is no fault. Otherwise the connection has ended.
   bool accepts(const wire::Fault& fault);
   void on_disconnect(const wire::Disconnect& disconnect);
-  void leave_will();
+  bool discards_will(const wire::Frame& frame) const;
+  // REQUIRES: the client has a will.
+  StoredWill will_to_store() const;
 
   Stage stage_ = Stage::kNew;
   bool has_client_id_ = false;  // in this loop's ClientIds

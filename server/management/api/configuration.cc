@@ -70,6 +70,10 @@ void write_mqtt_settings(JsonWriter& out, const config::MqttSettings& mqtt) {
       .field("prefetch", mqtt.prefetch)
       .field("receive_max", mqtt.receive_max)
       .field("topic_alias_max", mqtt.topic_alias_max);
+  out.field("keep_alive_max", mqtt.keep_alive_max_s == 0
+                                  ? std::string("unlimited")
+                                  : std::to_string(mqtt.keep_alive_max_s) + "s");
+  out.field("will_grace", std::to_string(mqtt.will_grace_ms) + "ms");
   out.field("session_expiry_max", mqtt.session_expiry_max_s == UINT32_MAX
                                       ? std::string("unlimited")
                                       : std::to_string(mqtt.session_expiry_max_s) + "s");

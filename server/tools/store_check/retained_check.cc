@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/core/retained/retained_file.h"
+#include "server/core/retained/will_vhost.h"
 
 namespace leveret::server {
 namespace retained {
@@ -123,7 +124,7 @@ std::uint64_t write_intact_messages(const std::string& directory, const std::str
   CopyReader(directory, found).read([&](const std::string& vhost, const MessageRow& row) {
     try {
       file.put(vhost, row, {}, 0);
-      if (++messages % kRowsPerTransaction != 0) return;
+      if (vhost == will_vhost() || ++messages % kRowsPerTransaction != 0) return;
       file.commit();
       file.limit_log(0);
       file.begin();
@@ -143,6 +144,7 @@ std::uint64_t write_intact_messages(const std::string& directory, const std::str
 RetainedCheck check_retained(const std::string& directory) {
   RetainedCheck result;
   retained::CopyReader(directory, result).read([](const auto&, const auto&) {});
+  result.usage.erase(will_vhost());
   return result;
 }
 

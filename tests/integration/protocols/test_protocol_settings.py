@@ -30,6 +30,7 @@ def own_loopback_address():
     ("mqtt: {exchange: amq.direct}", 1, "'amq.direct' of type direct"),
     ("mqtt: {exchange: all}\nexchanges: [{name: all, type: fanout}]", 1, "of type topic or x-mqtt-topic"),
     ("mqtt: {prefetch: 0}", 1, "from 1 to 65535"),
+    ("mqtt: {keep_alive_max: 1500ms}", 1, "whole seconds"),
     ("mqtt: {session_expiry_max: 1500ms}", 1, "whole seconds"),
     ("mqtt: {anonymous: {user: sensor}}", 1, "password"),
     ("mqtt: {certificate_login: true}", 1, "needs verified client certificates"),
