@@ -42,8 +42,7 @@ struct BindingRecord : FromSourceHook, ToDestinationHook {
 // What a binding can lead to.
 struct Endpoint {
   using Incoming =
-      boost::intrusive::list<BindingRecord, boost::intrusive::base_hook<ToDestinationHook>,
-                             boost::intrusive::constant_time_size<false>>;
+      boost::intrusive::list<BindingRecord, boost::intrusive::base_hook<ToDestinationHook>>;
 
   Endpoint(std::string_view endpoint_name, Destination endpoint_destination)
       : name(endpoint_name), destination(endpoint_destination) {}

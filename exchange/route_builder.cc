@@ -281,6 +281,11 @@ std::size_t RouteBuilder::source_count(std::string_view exchange) const {
   return record == nullptr ? 0 : record->outgoing.size();
 }
 
+std::size_t RouteBuilder::queue_binding_count(std::string_view queue) const {
+  const Endpoint* record = state_->find_endpoint(queue, /*is_exchange=*/false);
+  return record == nullptr ? 0 : record->incoming.size();
+}
+
 std::vector<Binding> RouteBuilder::bindings_from(std::string_view exchange,
                                                  BindingCursor* cursor) const {
   const ExchangeRecord* record = state_->find_exchange(exchange);

@@ -60,6 +60,8 @@ class RouteBuilder {
 
   // Bindings with this exchange as source.
   std::size_t source_count(std::string_view exchange) const;
+  // Bindings with this queue as destination, without that of the default exchange.
+  std::size_t queue_binding_count(std::string_view queue) const;
   // Without a cursor, these two return all bindings at once.
   std::vector<Binding> bindings_from(std::string_view exchange,
                                      BindingCursor* cursor = nullptr) const;
