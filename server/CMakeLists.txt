@@ -50,11 +50,11 @@ module(links/transfer link_loops amqp_client clients control auth net loop proce
 module(links/shovels transfer link_loops amqp_client clients control auth net loop process)
 module(links/federation transfer link_loops amqp_client clients control queues auth net loop process)
 
-module(management/statistics COLD replication clients control queues durability alarms auth loop process counters)
+module(management/statistics COLD mqtt retained replication clients control queues durability alarms auth loop process counters)
 module(management/prometheus COLD retained replication statistics federation clients control http loop counters)
 module(management/ui COLD http json)
 module(management/diagnosis COLD replication ui statistics routers transfer shovels federation queues durability net loop options)
-module(management/api COLD retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
+module(management/api COLD mqtt retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
 
 module(tools/ping COLD net)
 module(tools/store_check COLD retained replication durability loop)

@@ -39,6 +39,7 @@
 #include "server/frontends/mqtt/factory.h"
 #include "server/links/federation/federation_links.h"
 #include "server/management/statistics/low_disks.h"
+#include "server/management/statistics/sys_sampler.h"
 #include "server/reload/reloader.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
@@ -187,6 +188,7 @@ void Broker::start() {
       loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings), source_.file,
       control_loop().now(), configuration_.settings, replication_.controls});
   history_ = std::make_unique<History>(*node_);
+  sys_sampler_ = std::make_unique<SysSampler>(*node_, *history_);
   link_loops_ = std::make_unique<LinkLoops>(std::min<std::size_t>(loops_.count(), kLinkLoopsMax));
   const LinkServices link_services{loops_, *link_loops_, node_->users};
   shovels_ = std::make_unique<Shovels>(link_services, *registry_, std::move(positions));
@@ -305,6 +307,7 @@ int Broker::run() {
   loops_.note_ended();
   if (reloader_) reloader_->stop();
   history_->stop();
+  sys_sampler_->stop();
   retained_store_of(loops_).stop();
   database_->stop();
   store_->stop();

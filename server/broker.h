@@ -30,6 +30,7 @@ class Registry;
 class Reloader;
 class Services;
 class Shovels;
+class SysSampler;
 class Sockets;
 struct Control;
 struct HttpRequest;
@@ -132,6 +133,7 @@ class Broker {
   std::unique_ptr<Registry> registry_;
   std::unique_ptr<BrokerContext> node_;
   std::unique_ptr<History> history_;
+  std::unique_ptr<SysSampler> sys_sampler_;
   std::unique_ptr<LinkLoops> link_loops_;
   std::unique_ptr<Shovels> shovels_;
   std::unique_ptr<FederationLinks> federation_;

@@ -202,7 +202,8 @@ def test_every_operation_answers_as_described(api):
     channel.sync()
     [listed] = [one for one in api("GET", "channels") if one["consumer_count"] == 3]
     client.names.update(channel=listed["name"], connection=listed["connection_details"]["name"])
-    device = mqtt_wire.Client(mqtt_wire.mqtt_address(api.daemon.output()))
+    device = mqtt_wire.Client(mqtt_wire.mqtt_address(api.daemon.output()), "device", will=("gone", {})).subscribe("c")
+    client.names["client_id"] = "device"
     device.publish("a/b", retain=True)
     eventually(lambda: api("GET", "federation-links") and api("GET", "shovels") and api("GET", "attention"))
     client.ids["federation-links"] = api("GET", "federation-links")[0]["id"]
@@ -220,6 +221,8 @@ def test_every_operation_answers_as_described(api):
 
     client.send("GET several?me=whoami&missing=nothing")
     client.send("GET search?q=o")
+    client.send("GET connections?protocol=mqtt")
+    client.send("GET retained-tree/{vhost}?prefix=a/")
     client.send_unused("GET")
     client.send("GET queues/{vhost}/{queue}?" + DETAILS, names={"queue": "log"})
     client.send("GET exchanges/{vhost}/{exchange}?" + DETAILS, names={"exchange": "in"})

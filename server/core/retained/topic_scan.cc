@@ -31,6 +31,7 @@ ScanStep seek_level(std::string_view topic, std::size_t at, std::string_view wan
 }  // namespace
 
 ScanStep scan_step(std::string_view filter, std::string_view topic) {
+  if (filter == kEveryTopic) return {};
   if (protocol::mqtt::hides_topic(filter, topic)) return seek(std::string(1, '$' + 1));
   for (std::size_t at = 0;;) {
     const std::string_view wanted = filter.substr(0, filter.find('/'));

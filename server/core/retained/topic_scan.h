@@ -18,7 +18,10 @@ struct ScanStep {
   std::string seek_to = {};  // greater than the topic
 };
 
-// REQUIRES: `filter` is a valid topic filter.
+// A filter that no client can send. Unlike "#", it also matches the topics that begin with "$".
+inline constexpr std::string_view kEveryTopic = "##";
+
+// REQUIRES: `filter` is a valid topic filter, or kEveryTopic.
 ScanStep scan_step(std::string_view filter, std::string_view topic);
 
 // The smallest string that is greater than `topic`.

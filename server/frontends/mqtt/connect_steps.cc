@@ -14,6 +14,7 @@
 #include "server/frontends/mqtt/inbound.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
+#include "server/frontends/mqtt/sys_topics.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::mqtt {
@@ -32,6 +33,7 @@ void ConnectSteps::start() {
   if (!connection_.accepts(fault)) return;
 
   const config::MqttSettings& options = connection_.options();
+  agreed.clean_start = packet_.clean_start;
   agreed.keep_alive_s = packet_.keep_alive_s;
   agreed.packet_max = std::min(packet_.packet_max, wire::kVarintMax);
   agreed.aliases_max = std::min(packet_.topic_alias_max, options.topic_alias_max);
@@ -124,7 +126,18 @@ void ConnectSteps::open_vhost() {
       });
 }
 
+void ConnectSteps::drop_sys_will() {
+  if (!packet_.will || !is_sys_topic(packet_.will->topic)) return;
+  if (!is_bridge_state(packet_.will->topic)) {
+    log_of(LogArea::kAuth)
+        .warn("connection {} (MQTT client '{}'): the will is dropped: {}", connection_.name(),
+              connection_.client_id(), kSysRefusalText);
+  }
+  packet_.will.reset();
+}
+
 void ConnectSteps::check_access() {
+  drop_sys_will();
   const ClientContext& client = connection_.client();
   const config::MqttSettings& options = connection_.options();
   const auto& routes = client.vhost()->routes;
@@ -300,6 +313,7 @@ void ConnectSteps::accept() {
   connection_.log_event(fmt::format("user '{}' opened vhost '{}', MQTT client '{}'",
                                     connection_.client().user(), terms_.vhost, terms_.client_id));
   connection_.outbound().start();
+  connection_.subscriptions().resume_sys();
   connection_.subscriptions().rejoin_groups();
 }
 

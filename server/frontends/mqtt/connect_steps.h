@@ -32,6 +32,7 @@ class ConnectSteps {
   void attempt(void (ConnectSteps::*step)());
   void open_vhost();
   void check_access();
+  void drop_sys_will();
   void take_over();
   void await_predecessor(int polls_left);
   void open_stored_session();

@@ -9,6 +9,7 @@
 #include "queue/message_view.h"
 #include "server/core/clients/mqtt_session.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
+#include "server/frontends/mqtt/sys_topics.h"
 
 namespace leveret::server::mqtt {
 namespace {
@@ -105,7 +106,7 @@ Match match_cc_keys(MqttConnection& connection, const Envelope& envelope, Match 
 
 bool is_topic_key(std::string_view key) {
   return key.size() <= protocol::kShortStringMax && wire::is_valid_topic(key) &&
-         wire::is_safe_string(key);
+         wire::is_safe_string(key) && !is_sys_topic(key);
 }
 
 Match match_delivery(MqttConnection& connection, Delivery* delivery) {

@@ -44,7 +44,7 @@ enum class Match : std::uint8_t {
   kForbidden,  // by the user's permissions
 };
 
-// False: the key is no valid topic, or has a character that a client may refuse.
+// False: the key is no valid topic, is below $SYS, or has a character that a client may refuse.
 bool is_topic_key(std::string_view key);
 
 // Compares the message with the client's subscriptions. The exchange has routed it by one of them,

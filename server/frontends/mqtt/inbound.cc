@@ -7,6 +7,7 @@
 #include "server/core/retained/retained_messages.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
+#include "server/frontends/mqtt/sys_topics.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::mqtt {
@@ -37,6 +38,10 @@ Inbound::Inbound(MqttConnection& connection)
 
 bool Inbound::on_publish(wire::Publish publish) {
   if (!resolve_alias(&publish) || must_wait(publish)) return false;
+  if (is_sys_topic(publish.topic)) [[unlikely]] {
+    drop_sys_message(publish);
+    return true;
+  }
   const Agreement& agreed = connection_.agreed();
   const config::MqttSettings& options = connection_.options();
   Provenance provenance;
@@ -156,6 +161,23 @@ void Inbound::refuse(const wire::Publish& publish, const protocol::AmqpError& er
     incoming_.count_lost("the MQTT client may not publish to the topic");
   if (publish.qos == 0) return;
   const auto type = publish.qos == 1 ? wire::PacketType::kPuback : wire::PacketType::kPubrec;
+  acks_.add({type, {publish.id, reason}}, /*outcomes=*/0);
+}
+
+// The connection stays open whatever the user's permissions are, because bridges publish here.
+void Inbound::drop_sys_message(const wire::Publish& publish) {
+  const bool is_expected = is_bridge_state(publish.topic);
+  if (!is_expected && !std::exchange(has_logged_refusal_, true)) {
+    log_of(LogArea::kAuth)
+        .warn(
+            "connection {} (MQTT client '{}'): a message is dropped, and further ones are not "
+            "logged: {}",
+            connection_.name(), connection_.client_id(), kSysRefusalText);
+  }
+  incoming_.charge(publish.payload.size());
+  if (publish.qos == 0) return;
+  const auto type = publish.qos == 1 ? wire::PacketType::kPuback : wire::PacketType::kPubrec;
+  const Reason reason = is_expected ? Reason::kNoMatchingSubscribers : Reason::kNotAuthorized;
   acks_.add({type, {publish.id, reason}}, /*outcomes=*/0);
 }
 

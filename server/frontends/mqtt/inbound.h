@@ -59,6 +59,7 @@ class Inbound {
   bool holds_for_acks();
   bool holds_for_retained(std::string_view topic);
   void refuse(const wire::Publish& publish, const protocol::AmqpError& error);
+  void drop_sys_message(const wire::Publish& publish);
   // `number`: the entry in acks_, or 0.
   void retain(const wire::Publish& publish, const queue::MessageRef& message, std::uint64_t number);
   Reason submit(const wire::Publish& publish, queue::MessageRef message, std::uint64_t number);

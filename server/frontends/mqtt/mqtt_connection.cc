@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/mqtt/encoder.h"
+#include "server/core/clients/client_details.h"
 #include "server/frontends/mqtt/client_ids.h"
 #include "server/frontends/mqtt/connect_steps.h"
 #include "server/frontends/mqtt/factory.h"
@@ -267,6 +268,15 @@ std::optional<ConnectionState> MqttConnection::report() {
   only.created_at = created_at_;
   only.prefetch = agreed_.send_quota;
   return state;
+}
+
+void MqttConnection::describe(ClientDetails* details) {
+  loop_->assert_home();
+  details->mqtt =
+      MqttDetails{client_id(), options().exchange, agreed_.clean_start, agreed_.expiry_s};
+  if (!will_) return;
+  details->mqtt->will =
+      WillDetails{will_->topic, will_->payload.size(), will_->qos, will_->retain, will_->delay_s};
 }
 
 // The end.

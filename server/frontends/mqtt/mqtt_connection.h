@@ -31,6 +31,7 @@ struct Agreement {
   TopicStyle style;
   bool is_stored = false;  // the session is durable, even if expiry_s is 0
   bool is_bridge = false;  // see wire::Connect
+  bool clean_start = false;
   std::uint16_t keep_alive_s = 0;
   std::uint16_t send_quota = 0;   // unfinished deliveries
   std::uint16_t aliases_max = 0;  // for deliveries
@@ -55,6 +56,7 @@ class MqttConnection final : public SocketConnection {
   void close_by_server(const protocol::AmqpError& error) override;
   void describe_handshake(ConnectionState* state) const override;
   std::optional<ConnectionState> report() override;
+  void describe(ClientDetails* details) override;
   std::vector<ConsumerState> consumers() const override { return channel_.states(); }
   ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) override { return &channel_; }
   void on_consumer_cancelled(const CancelMail& mail) override;

@@ -28,8 +28,9 @@ struct Subscriptions::Request {
 struct Subscriptions::Batch {
   wire::PacketType type = wire::PacketType::kSubscribe;
   std::list<Request> requests;
-  std::list<Request> postponed;   // These follow one at a time.
-  std::set<std::string> changed;  // the filters that are added or removed
+  std::list<Request> postponed;             // These follow one at a time.
+  std::set<std::string> changed;            // the filters that are added or removed
+  std::map<std::string, bool> sys_filters;  // true: it gets the current values after SUBACK
   std::size_t entries = 0;
 };
 
@@ -183,7 +184,9 @@ void Subscriptions::activate(const BatchRef& batch) {
       const bool wants_retained =
           handling == wire::RetainHandling::kAlways ||
           (handling == wire::RetainHandling::kIfNew && find(filter) == nullptr);
-      if (has_retained && wants_retained) {
+      if (is_sys_topic(filter)) {
+        batch->sys_filters[filter] |= wants_retained;
+      } else if (has_retained && wants_retained) {
         feed = &connection_.outbound().retained_feed();
         wanted.first_seq = feed->add(filter, wanted.options);
       }
@@ -196,6 +199,8 @@ void Subscriptions::activate(const BatchRef& batch) {
 
 void Subscriptions::acknowledge(const BatchRef& batch) {
   answer(wire::PacketType::kSuback, *batch);
+  for (const auto& [filter, wants_current] : std::exchange(batch->sys_filters, {}))
+    feed_sys(*find(filter), wants_current);
   if (const std::string& refusal = batch->requests.back().refusal; !refusal.empty()) {
     // As in RabbitMQ, only a client that cannot be told the reason is disconnected.
     if (connection_.options().disconnect_on_unauthorized &&
@@ -227,6 +232,7 @@ void Subscriptions::unbind(const BatchRef& batch) {
     for (const std::string& filter : batch->changed) {
       set_.erase(filter);
       connection_.outbound().cancel_retained(filter);
+      if (sys_feed_) sys_feed_->remove(filter);
     }
     answer(wire::PacketType::kUnsuback, *batch);
   });

@@ -82,6 +82,17 @@ void Subscriptions::rejoin_groups() {
   });
 }
 
+void Subscriptions::resume_sys() {
+  for (const Subscription& subscription : all()) {
+    if (is_sys_topic(subscription.filter)) feed_sys(subscription, /*wants_current=*/true);
+  }
+}
+
+void Subscriptions::feed_sys(const Subscription& subscription, bool wants_current) {
+  if (!sys_feed_) sys_feed_ = std::make_unique<SysFeed>(connection_);
+  sys_feed_->add(subscription.filter, subscription.options, wants_current);
+}
+
 // Consumers.
 
 const ClientConsumer* Subscriptions::session_consumer() const {

@@ -11,6 +11,7 @@
 #include "server/core/clients/client_consumers.h"
 #include "server/core/clients/mqtt_session.h"
 #include "server/frontends/mqtt/subscription_set.h"
+#include "server/frontends/mqtt/sys_feed.h"
 
 namespace leveret::server::mqtt {
 
@@ -36,6 +37,8 @@ class Subscriptions {
   void resume(const std::vector<exchange::Binding>& bindings, const std::function<void()>& then);
   // After CONNACK: consumes the queues of the resumed shared subscriptions.
   void rejoin_groups();
+  // After CONNACK: sends the current values to the resumed subscriptions to $SYS.
+  void resume_sys();
 
   // Null: there is none.
   Subscription* find(std::string_view filter) { return set_.find(filter); }
@@ -56,6 +59,7 @@ class Subscriptions {
 
   ErrorResult check_access(const Subscription& subscription) const;
   Subscription& put(Subscription subscription);
+  void feed_sys(const Subscription& subscription, bool wants_current);
 
   // The steps of a batch, in subscription_requests.cc.
   Request& begin_request(wire::PacketType type, const wire::Subscribe& packet);
@@ -78,6 +82,7 @@ class Subscriptions {
   MqttConnection& connection_;
   SubscriptionSet set_;
   BatchRef batch_;  // until it is committed
+  std::unique_ptr<SysFeed> sys_feed_;
   ConsumerKey session_key_ = 0;
 };
 

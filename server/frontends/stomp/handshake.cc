@@ -32,6 +32,7 @@ Handled StompHandshake::on_frame(const wire::Frame& frame) {
     const auto claim = settings.implicit_connect ? default_claim() : std::nullopt;
     if (!claim)
       return session_.refuse(wire::Error{"Illegal command", "Log in with a CONNECT frame first."});
+    is_implicit_ = true;
     log_in(*claim, settings.vhost, /*answers=*/false);
     return Handled::kRepeat;
   }

@@ -20,6 +20,8 @@ class StompHandshake {
   const wire::Agreement& agreement() const { return agreement_; }
   // The name of the SASL mechanism that does the same as this login.
   const char* mechanism() const { return mechanism_; }
+  // The client has sent no CONNECT frame.
+  bool is_implicit() const { return is_implicit_; }
   // Unique among all connections. It is empty until the vhost is open.
   const std::string& session_name() const { return session_name_; }
 
@@ -34,6 +36,7 @@ class StompHandshake {
   wire::Agreement agreement_;
   const char* mechanism_ = "PLAIN";
   std::string session_name_;
+  bool is_implicit_ = false;
 };
 
 }  // namespace leveret::server::stomp

@@ -164,6 +164,7 @@ wire::MaybeError read_subscribe_request(const wire::Frame& frame, std::string_vi
   }
   const auto id = frame.find("id");
   out->has_id = id.has_value();
+  out->destination_header = *frame.find("destination");
   out->id = id.value_or(*frame.find("destination"));
   if (auto error = wire::check_name(id ? "id" : "destination", out->id, wire::kIdBytesMax))
     return error;

@@ -27,6 +27,7 @@ enum class AckMode : std::uint8_t { kAuto, kClient, kClientIndividual };
 struct SubscribeRequest {
   std::string id;  // the header `id`, or else the header `destination`
   bool has_id = true;
+  std::string destination_header;
   wire::Destination destination;
   QueueRequest queue;
   // The name that RabbitMQ gives to the queue of this durable subscription, or empty.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "protocol/base/words.h"
+#include "server/core/clients/client_details.h"
 #include "server/frontends/stomp/stomp_connection.h"
 #include "server/runtime/process/log_area.h"
 
@@ -324,6 +325,17 @@ std::optional<ConnectionState> StompSession::report() {
   only.created_at = created_at_;
   for (const Receipt& receipt : receipts_.entries()) only.unconfirmed += receipt.messages;
   return state;
+}
+
+void StompSession::describe(ClientDetails* details) {
+  constexpr std::array kAckModes{"auto", "client", "client-individual"};
+  details->stomp = StompDetails{handshake_.session_name(), handshake_.is_implicit()};
+  for (const auto& [key, consumer] : channel_.all()) {
+    const auto& it = static_cast<const Subscription&>(*consumer);
+    details->stomp->subscriptions.push_back({it.name, it.destination, it.queue_name,
+                                             kAckModes[static_cast<std::size_t>(it.ack)],
+                                             it.terms.prefetch, it.selector});
+  }
 }
 
 StompSession::Unsent StompSession::find_unsent(std::string_view output) {

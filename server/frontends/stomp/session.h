@@ -44,6 +44,7 @@ class StompSession final : public SocketConnection {
   void close_by_server(const protocol::AmqpError& error) override;
   void describe_handshake(ConnectionState* state) const override;
   std::optional<ConnectionState> report() override;
+  void describe(ClientDetails* details) override;
   std::vector<ConsumerState> consumers() const override { return channel_.states(); }
   ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) override { return &channel_; }
   void on_consumer_cancelled(const CancelMail& mail) override;

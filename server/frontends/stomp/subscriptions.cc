@@ -220,6 +220,8 @@ void Subscriptions::consume(const SetupPtr& setup) {
   auto added = std::make_unique<Subscription>();
   added->session = &session_;
   added->name = request.id;
+  added->destination = setup->is_temporary ? request.id : request.destination_header;
+  added->selector = request.selector;
   added->has_id = request.has_id;
   added->has_binding = request.needs_binding();
   added->ack = request.ack;

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -20,6 +21,9 @@ struct Subscription final : ClientConsumer {
 
   StompSession* session = nullptr;
   std::string name;  // see SubscribeRequest::id
+  // These two are the client's headers, for operators.
+  std::string destination;
+  std::optional<std::string> selector;
   bool has_id = true;
   bool has_binding = false;
   bool is_leaving = false;  // UNSUBSCRIBE is being handled

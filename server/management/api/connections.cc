@@ -1,6 +1,7 @@
 #include "server/management/api/connections.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <fmt/format.h>
 #include <optional>
@@ -10,6 +11,7 @@
 
 #include "server/core/clients/connection.h"
 #include "server/management/api/catalog_calls.h"
+#include "server/management/api/client_details.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/rate_samples.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
@@ -95,8 +97,7 @@ void write_connection(JsonWriter& out, const Call& call, const ConnectionState& 
       .field("node", call.node.name)
       .field("state", connection.flow);
   out.field("type", connection.kind == ConnectionKind::kClient ? "network" : "direct");
-  out.field("protocol",
-            std::string(connection.peer.websocket ? "Web " : "").append(connection.protocol.name));
+  out.field("protocol", protocol_name(connection));
   out.field("auth_mechanism", connection.mechanism);
   out.field("host", connection.peer.own_host).field("port", connection.peer.own_port);
   out.field("channels", connection.channels.size()).field("channel_max", connection.channel_max);
@@ -130,16 +131,25 @@ void write_connection_usage(JsonWriter& out, const ConnectionState& connection) 
 }
 
 HttpResponse list_connections(Call& call) {
-  const bool by_name = asks_page_by_name(call) && call.parts.empty() &&
+  const std::string protocol = call.query("protocol");
+  if (!has_word(std::array{"", "amqp", "mqtt", "stomp"}, protocol))
+    throw std::invalid_argument("the parameter protocol must be amqp, mqtt or stomp");
+  const bool by_name = asks_page_by_name(call) && call.parts.empty() && protocol.empty() &&
                        call.query("name").empty() && call.has(Role::kMonitoring);
   ListSize size;
-  const std::vector<ConnectionState> connections =
+  std::vector<ConnectionState> connections =
       by_name ? page_of_connections(call, &size) : named_connections(call);
+  std::erase_if(connections, [&protocol](const ConnectionState& it) {
+    return !std::string_view(it.protocol.metric_label).starts_with(protocol);
+  });
+  DescribedClients details;
+  if (!protocol.empty() || call.part("name")) details = DescribedClients(call.node, connections);
   const Rates rates(call);
   Listing list(call, Listing::Pages::kOnRequest);
   for (const ConnectionState& connection : connections) {
     const auto write = [&](JsonWriter& out) {
       write_connection(out, call, connection);
+      details.write(out, connection);
       rates.bytes(out, call.history.of(connection));
       if (call.asks("explain")) write_connection_usage(out, connection);
     };
@@ -148,6 +158,22 @@ HttpResponse list_connections(Call& call) {
                                          : connection.name);
   }
   return by_name ? list.answer_page(size) : list.answer(call.parts.contains("name"));
+}
+
+HttpResponse list_stomp_subscriptions(Call& call) {
+  const std::vector<ConnectionState> connections = named_connections(call);
+  const DescribedClients details(call.node, connections);
+  const std::optional<StompDetails>& stomp = details.of(connections.front()).stomp;
+  Listing list(call, Listing::Pages::kOnRequest);
+  if (!stomp) return list.answer();
+  for (const StompDetails::Subscription& it : stomp->subscriptions) {
+    const auto write = [&it](JsonWriter& out) {
+      out.field("id", it.id).field("destination", it.destination).field("queue", it.queue);
+      out.field("ack", it.ack).field("prefetch_count", it.prefetch).field("selector", it.selector);
+    };
+    list.add(write, it.destination);
+  }
+  return list.answer();
 }
 
 HttpResponse close_connections(Call& call) {
@@ -242,6 +268,10 @@ void close_connections_if(BrokerContext& node, const std::function<bool(const Co
   }
 }
 
+std::string protocol_name(const ConnectionState& connection) {
+  return std::string(connection.peer.websocket ? "Web " : "").append(connection.protocol.name);
+}
+
 void write_address(JsonWriter& out, const ConnectionState& connection) {
   out.field("name", connection.name)
       .field("peer_host", connection.peer.host)
@@ -288,6 +318,7 @@ Endpoints connection_endpoints() {
       {"GET", "channels/:channel?", kManagement, list_channels},
       {"GET", "connections/:name/channels", kManagement, list_channels},
       {"GET", "vhosts/:vhost/channels", kManagement, list_channels},
+      {"GET", "connections/:name/stomp-subscriptions", kManagement, list_stomp_subscriptions},
       {"GET", "consumers/:vhost?", kManagement, list_consumers, kManagement},
   };
 }

@@ -17,5 +17,7 @@ void close_connections_if(BrokerContext& node, const std::function<bool(const Co
 void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row);
 // Writes "name", "peer_host" and "peer_port".
 void write_address(JsonWriter& out, const ConnectionState& connection);
+// For example "Web MQTT 5-0".
+std::string protocol_name(const ConnectionState& connection);
 
 }  // namespace leveret::server

@@ -48,6 +48,7 @@ Endpoints health_endpoints();
 Endpoints log_endpoints();
 Endpoints map_endpoints();
 Endpoints message_endpoints();
+Endpoints mqtt_session_endpoints();
 Endpoints node_endpoints();
 Endpoints parameter_endpoints();
 Endpoints policy_endpoints();

@@ -34,7 +34,7 @@ bool names_one_object(const Match& match) {
 
 HttpLane& ApiLanes::of(const Match& match) {
   const Endpoint& endpoint = *match.endpoint;
-  if (endpoint.pattern.starts_with("retained/")) return endpoint.method == "GET" ? bulk : sends;
+  if (endpoint.pattern.starts_with("retained")) return endpoint.method == "GET" ? bulk : sends;
   if (endpoint.method == "GET") {
     // It reads whole backlogs, and must not keep a liveness probe waiting.
     if (endpoint.pattern == "health/checks/balance") return sends;

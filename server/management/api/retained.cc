@@ -43,22 +43,28 @@ class Pending {
   std::future<Result> future_ = promise_->get_future();
 };
 
+RetainedBatch find_batch(Call& call, const RetainedQuery& query) {
+  RetainedStore& store = retained_store_of(call.node.loops);
+  if (store.is_empty(query.vhost)) return {};
+  call.check_time();
+  call.clear_cached_rights();
+  Pending<RetainedBatch> pending;
+  store.find(query, pending.callback());
+  RetainedBatch batch = pending.await(call);
+  if (batch.failed)
+    throw ApiError(500, "store_failed", "the retained messages cannot be read; see the log");
+  return batch;
+}
+
 // Calls visit() with each batch until it returns false.
 void for_each_batch(Call& call, std::string cursor,
                     const std::function<bool(const std::vector<RetainedMessage>&)>& visit) {
-  RetainedStore& store = retained_store_of(call.node.loops);
   RetainedQuery query{call["vhost"], call.part("filter").value_or("#"), std::move(cursor),
                       kBatchMax};
   if (const auto error = config::check_mqtt_filter(query.filter))
     throw std::invalid_argument(error->text);
-  while (!store.is_empty(query.vhost)) {
-    call.check_time();
-    call.clear_cached_rights();
-    Pending<RetainedBatch> pending;
-    store.find(query, pending.callback());
-    const RetainedBatch batch = pending.await(call);
-    if (batch.failed)
-      throw ApiError(500, "store_failed", "the retained messages cannot be read; see the log");
+  for (;;) {
+    const RetainedBatch batch = find_batch(call, query);
     if (!visit(batch.messages) || !batch.next) return;
     query.cursor = *batch.next;
   }
@@ -99,6 +105,18 @@ std::uint64_t number_in_query(const Call& call, const char* key, std::uint64_t o
   throw std::invalid_argument(fmt::format("{} must be a whole number", key));
 }
 
+std::uint64_t requested_count(const Call& call) {
+  const std::uint64_t count = number_in_query(call, "count", kListedDefault);
+  if (count == 0 || count > kListedMax)
+    throw std::invalid_argument(fmt::format("count must be from 1 to {}", kListedMax));
+  return count;
+}
+
+PayloadFormat requested_format(const Call& call) {
+  return PayloadFormat(JsonFields::parse(
+      fmt::format(R"({{"truncate":{}}})", number_in_query(call, "truncate", UINT32_MAX))));
+}
+
 void write_message(JsonWriter& out, const RetainedMessage& it, const PayloadFormat& format) {
   out.object([&] {
     out.field("topic", it.topic).field("qos", it.qos);
@@ -109,11 +127,8 @@ void write_message(JsonWriter& out, const RetainedMessage& it, const PayloadForm
 
 HttpResponse list_retained(Call& call) {
   const TopicAccess access(call, config::Access::kRead);
-  std::uint64_t left = number_in_query(call, "count", kListedDefault);
-  if (left == 0 || left > kListedMax)
-    throw std::invalid_argument(fmt::format("count must be from 1 to {}", kListedMax));
-  const PayloadFormat format(JsonFields::parse(
-      fmt::format(R"({{"truncate":{}}})", number_in_query(call, "truncate", UINT32_MAX))));
+  std::uint64_t left = requested_count(call);
+  const PayloadFormat format = requested_format(call);
   // `next` is the last topic shown, because the store's cursor may be one that the user cannot see.
   std::string last = call.query("after");
   bool has_more = false;
@@ -131,6 +146,73 @@ HttpResponse list_retained(Call& call) {
   };
   out.object([&] {
     out.array("messages", [&] { for_each_batch(call, retained::successor_of(last), write_batch); });
+    out.field("next", has_more ? std::optional(last) : std::nullopt);
+  });
+  return HttpResponse(200, out.take());
+}
+
+// The topic up to and including its first slash behind the prefix. Empty: there is no such slash.
+std::string branch_of(const std::string& topic, const std::string& prefix) {
+  const std::size_t slash = topic.find('/', prefix.size());
+  return slash == topic.npos ? "" : topic.substr(0, slash + 1);
+}
+
+// The cursor that skips the topic, and the rest of its branch.
+std::string cursor_behind(const std::string& topic, const std::string& prefix) {
+  std::string branch = branch_of(topic, prefix);
+  if (branch.empty()) return retained::successor_of(topic);
+  ++branch.back();
+  return branch;
+}
+
+// Calls visit() with each readable topic of the level, and with the first readable one of each
+// branch, until it returns false. So a user does not learn the name of a forbidden branch.
+void for_each_in_level(Call& call, const std::string& prefix,
+                       const std::function<bool(const RetainedMessage&)>& visit) {
+  constexpr std::uint64_t kFirstBatch = 8;
+  const TopicAccess access(call, config::Access::kRead);
+  RetainedQuery query{call["vhost"],
+                      std::string(retained::kEveryTopic),
+                      std::max(prefix, cursor_behind(call.query("after"), prefix)),
+                      {kFirstBatch, kBatchMax.bytes}};
+  for (;;) {
+    const RetainedBatch batch = find_batch(call, query);
+    for (const RetainedMessage& message : batch.messages) {
+      if (!message.topic.starts_with(prefix)) return;
+      if (message.topic < query.cursor || !access.allows(message)) continue;
+      if (!visit(message)) return;
+      query.cursor = cursor_behind(message.topic, prefix);
+    }
+    if (!batch.next) return;
+    // Batches grow only while no branch is skipped, because its topics would be read in vain.
+    std::uint64_t& size = query.batch_max.messages;
+    size = query.cursor > *batch.next ? kFirstBatch : std::min(size * 2, kBatchMax.messages);
+    query.cursor = std::max(query.cursor, *batch.next);
+  }
+}
+
+HttpResponse list_tree_level(Call& call) {
+  const std::string prefix = call.query("prefix");
+  std::uint64_t left = requested_count(call);
+  const PayloadFormat format = requested_format(call);
+  std::string last;
+  bool has_more = false;
+  JsonWriter out;
+  const auto write_entry = [&](const RetainedMessage& message) {
+    has_more = left == 0 || out.size() >= messages_bytes_max();
+    if (has_more) return false;
+    --left;
+    last = branch_of(message.topic, prefix);
+    if (last.empty()) {
+      last = message.topic;
+      write_message(out, message, format);
+    } else {
+      out.object([&] { out.field("branch", last); });
+    }
+    return true;
+  };
+  out.object([&] {
+    out.array("entries", [&] { for_each_in_level(call, prefix, write_entry); });
     out.field("next", has_more ? std::optional(last) : std::nullopt);
   });
   return HttpResponse(200, out.take());
@@ -186,6 +268,7 @@ Endpoints retained_endpoints() {
   using enum Role;
   return {
       {"GET", "retained/:vhost/:filter?", kManagement, retained_api::list_retained},
+      {"GET", "retained-tree/:vhost", kManagement, retained_api::list_tree_level},
       {"DELETE", "retained/:vhost/:filter", kManagement, retained_api::delete_retained},
   };
 }

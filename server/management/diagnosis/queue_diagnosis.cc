@@ -277,6 +277,11 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
                        values);
   if (what == "dead_letters")
     return format_text(in_ > 0 ? "why.new_dead_letters" : "why.dead_letters", values);
+  if (const auto id = mqtt::client_of_session(queue_.name()); id && what == "no_consumer") {
+    return format_text(
+        "why.mqtt_offline",
+        {{"name", std::string(*id)}, {"n", depth_.ready}, {"time", duration_text(unserved_ms_)}});
+  }
   if (what == "no_consumer")
     return format_text("why.no_consumer", values) +
            (is("grows") ? " " + describe_flow("why.grows") : "");

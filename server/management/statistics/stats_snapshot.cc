@@ -339,6 +339,7 @@ NodeState::NodeState(BrokerContext& node)
       connection_totals.published += part.published;
       connection_totals.published_for_confirm += part.published_for_confirm;
       connection_totals.sizes += part.sizes;
+      connection_totals.sockets += part.sockets;
       counts += part.churn;
       gathers += gathers_of(loop).counts();
       for (std::size_t type = 0; type < queues.size(); ++type)

@@ -145,6 +145,8 @@ ObjectSums::ObjectSums(BrokerContext& node, const ObjectVisitors& also) {
 
 Counts BrokerTotals::counts() const {
   Counts sum = node.connection_totals.published;
+  sum[Count::kReceivedBytes] = node.connection_totals.sockets.received_bytes;
+  sum[Count::kSentBytes] = node.connection_totals.sockets.sent_bytes;
   for (const QueueTotals& of_type : node.queues) add_without_publishes(of_type.counts, &sum);
   return sum += queues.state.counts;
 }

@@ -78,7 +78,7 @@ struct BrokerTotals : ObjectSums {
   explicit BrokerTotals(BrokerContext& of, const ObjectVisitors& also = {})
       : ObjectSums(of, also), node(of) {}
 
-  // The message counts since the start, including those of deleted objects.
+  // The counts of messages and bytes since the start, including those of deleted objects.
   Counts counts() const;
   // FlowCounts. Those of queues include the deleted queues.
   Counts flow() const;

@@ -63,6 +63,22 @@ def test_a_retained_message_waits(node, service):
     assert not failures
 
 
+def test_a_sys_value_waits(node, service):
+    failures = [None]
+
+    def answer(_, form):
+        key = form.get("routing_key", "")
+        if key.endswith("uptime"):
+            return "deny"
+        if key.endswith("version") and failures:
+            return failures.pop()
+        return "allow" if key else "allow monitoring"
+
+    service.answer = answer
+    assert node.mqtt("device", "app").subscribe("$SYS/broker/+").receive().topic == "$SYS/broker/version"
+    assert not failures
+
+
 def test_mqtt_subscriptions_and_wills_work_during_an_outage(node, service):
     device = node.mqtt("device", "app").subscribe("wills")
     leaving = node.mqtt("leaving", "app", will=("wills", {}))

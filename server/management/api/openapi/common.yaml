@@ -19,6 +19,7 @@ description: |
 path:
   action: stop|stop_app|start_app|reset The `leveretctl` command of the same name.
   channel: string The name of a channel, as the list of channels shows it.
+  client_id: string The id of an MQTT client.
   component: shovel|federation-upstream|federation-upstream-set|operator_policy|vhost-limits The kind of parameter.
   connection: string The name of a connection, as the list of connections shows it.
   count: integer The number of time units.

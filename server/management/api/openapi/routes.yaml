@@ -121,6 +121,15 @@ Messages:
     description: It needs the permissions of a publisher.
     query: {dry_run: boolean=false Only counts the messages.}
     200: RetainedDeletion
+  GET /api/retained-tree/{vhost}:
+    summary: List one level of the tree of retained topics
+    description: It needs the permissions of a subscriber, and leaves out branches without a readable topic.
+    query:
+      prefix: string Lists only what begins with this text, such as a `branch`.
+      count: integer=100 The number of entries, up to 10,000.
+      after: string The value of `next` in the previous response.
+      truncate: integer Cuts each payload after this many bytes.
+    200: RetainedLevel
 
 Exchanges and bindings:
   GET /api/exchanges: {summary: List all exchanges, with: stats history, 200: Exchange*}
@@ -207,7 +216,11 @@ Routers:
     200: RuleCheck
 
 Clients:
-  GET /api/connections: &connections {summary: List all connections, with: explain history, 200: Connection*}
+  GET /api/connections: &connections
+    summary: List all connections
+    query: {protocol: amqp|mqtt|stomp Lists only the connections of this protocol.}
+    with: explain history
+    200: Connection*
   GET /api/connections/username/{user}: {<<: *connections, summary: List the connections of a user}
   GET /api/vhosts/{vhost}/connections: {<<: *connections, summary: List the connections of a vhost}
   GET /api/connections/{connection}: {summary: Show a connection, with: columns explain history, 200: Connection}
@@ -224,6 +237,15 @@ Clients:
   GET /api/channels/{channel}: {summary: Show a channel, with: columns explain history, 200: Channel}
   GET /api/consumers: {summary: List all consumers, with: explain, 200: Consumer*}
   GET /api/consumers/{vhost}: {summary: List the consumers of a vhost, with: explain, 200: Consumer*}
+  GET /api/connections/{connection}/stomp-subscriptions: {summary: List the subscriptions of a STOMP connection, 200: StompSubscription*}
+  GET /api/mqtt/sessions: &sessions
+    summary: List all MQTT sessions
+    description: The list is sorted by vhost and client id. `name` filters by client id.
+    query: {connected: boolean Lists only the connected or only the offline clients.}
+    200: MqttSession*
+  GET /api/mqtt/sessions/{vhost}: {<<: *sessions, summary: List the MQTT sessions of a vhost}
+  GET /api/mqtt/sessions/{vhost}/{client_id}: {summary: Show an MQTT session, with: columns, 200: MqttSession}
+  GET /api/mqtt/sessions/{vhost}/{client_id}/subscriptions: {summary: List the subscriptions of an MQTT session, 200: MqttSubscription*}
 
 Users and permissions:
   GET /api/whoami: {summary: Show the user who is logged in, 200: Identity}

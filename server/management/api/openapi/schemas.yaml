@@ -283,6 +283,14 @@ TailSamples:
 RetainedMessages:
   messages: [{<<: *content, topic: string, qos: integer, expires_in_ms: "integer?"}]
   next: string? The value of `after` for the next request, or null at the end.
+RetainedLevel:
+  entries:
+    - <<: *content
+      branch: string The common start of topics with further levels. It ends in a slash. Such an entry has no other field.
+      topic: string
+      qos: integer
+      expires_in_ms: integer?
+  next: string? The value of `after` for the next request, or null at the end.
 RetainedDeletion: {deleted: integer, forbidden: integer The number of matches that the user may not delete., dry_run: boolean}
 
 # Routers
@@ -372,6 +380,45 @@ Connection:
   first_channels: [{number: integer, consumers: integer, unacked: integer}]
   consumes: string[] With `explain`, the queues that the client consumes from.
   publishes_to: &publishes-to string[] With `explain`, the exchanges that the client publishes to.
+  mqtt: MqttDetails A list has this field only with the parameter `protocol`.
+  stomp: StompDetails A list has this field only with the parameter `protocol`.
+MqttDetails:
+  client_id: string
+  exchange: string
+  clean_start: boolean
+  session_expiry_s: integer 4294967295 means never.
+  keep_alive_s: integer
+  prefetch: integer The limit of unacknowledged deliveries.
+  messages_unconfirmed: integer
+  messages_unacknowledged: integer
+  ssl_login_name: string
+  will: {topic: string, qos: integer, retain: boolean, delay_s: integer, payload_bytes: integer}
+MqttSession:
+  client_id: string
+  vhost: string
+  connected: boolean
+  persistent: boolean
+  subscriptions: integer
+  messages_ready: integer
+  messages_unacknowledged: integer
+  queue: string A clean session has no queue before its first subscription.
+  expiry_ms: integer? How long the session lasts without a connection.
+  connection: {<<: *address, user: string, protocol: string, connected_at: *time, mqtt: MqttDetails}
+MqttSubscription:
+  filter: string
+  qos: integer
+  no_local: boolean
+  retain_as_published: boolean
+  retain_handling: integer
+  subscription_id: integer?
+StompDetails: {session_id: string, version: string, implicit_connect: boolean, subscriptions: integer}
+StompSubscription:
+  id: string
+  destination: string
+  queue: string
+  ack: auto|client|client-individual
+  prefetch_count: integer
+  selector: string?
 Channel:
   name: string
   number: integer
