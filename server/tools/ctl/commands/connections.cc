@@ -23,7 +23,7 @@ CommandGroup connection_commands() {
        .default_columns = "user peer_host peer_port state",
        .extra_columns =
            "pid=name name vhost channels ssl auth_mechanism client_properties connected_at "
-           "recv_oct send_oct protocol",
+           "recv_oct send_oct protocol user_provided_name",
        .announcement = "Listing connections",
        .run = column_list_handler("connections")},
       {.usage = "list_channels [COLUMN...]",

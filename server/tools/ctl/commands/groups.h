@@ -10,6 +10,7 @@ CommandGroup message_commands();
 CommandGroup queue_commands();
 CommandGroup retained_message_commands();
 CommandGroup connection_commands();
+CommandGroup mqtt_and_stomp_commands();
 CommandGroup user_commands();
 CommandGroup vhost_commands();
 CommandGroup policy_commands();

@@ -13,6 +13,7 @@ namespace leveret::ctl {
 namespace {
 
 Columns requested_columns(const Invocation& call, const Command& command) {
+  if (call.has("verbose") && command.has_option("verbose")) return command.all_columns();
   if (call.words.size() == 1) return split_words(command.default_columns, " ");
   const Columns known = command.all_columns();
   const std::vector<std::string> headers = column_headers(known);
@@ -29,6 +30,13 @@ Columns requested_columns(const Invocation& call, const Command& command) {
     columns.push_back(known[static_cast<std::size_t>(found - headers.begin())]);
   }
   return columns;
+}
+
+std::string with_fields(std::string path, const Columns& columns) {
+  if (!path.ends_with("columns=")) return path;
+  for (const std::string& column : columns) path += column.substr(column.find('=') + 1) + ',';
+  path.pop_back();
+  return path;
 }
 
 }  // namespace
@@ -84,7 +92,7 @@ CommandHandler column_list_handler(const char* path) {
         print_err("{}\n", explain_not_found(call, call.fill("vhosts/{v}", /*is_path=*/true)));
       return print_table(call, columns, {});
     }
-    print_table(call, columns, call.list(path));
+    print_table(call, columns, call.list(with_fields(path, columns)));
   };
 }
 

@@ -31,7 +31,9 @@ CommandHandler delete_handler(const char* path, int missing = EX_UNAVAILABLE);
 CommandHandler parameter_handler(const char* path, const char* example);
 // Prints a table with fixed columns.
 CommandHandler list_handler(const char* path, const char* columns);
-// Prints a table with the columns that the arguments choose from the command's row.
+// Prints a table with the columns that the arguments choose from the command's row. If the path
+// ends in "columns=", only their fields are requested, which keeps a long list within the API's
+// limit.
 CommandHandler column_list_handler(const char* path);
 
 }  // namespace leveret::ctl

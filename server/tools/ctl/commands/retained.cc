@@ -17,22 +17,33 @@ namespace {
 constexpr std::size_t kPageMessages = 10'000;
 constexpr std::size_t kPayloadBytesShown = 100;
 
-void list_retained(const Invocation& call) {
+// `path` ends where a query parameter can follow. `list` is the field that has the rows.
+Rows read_pages(const Invocation& call, std::string_view path, const char* list) {
   const std::size_t most = call.count_limit();
-  const char* filter = call.words.size() > 1 ? "/{1}" : "";
   Rows rows;
   std::string after;
   do {
-    const JsonFields page = call.get(
-        fmt::format("retained/{{v}}{}?truncate={}&count={}&after={}", filter, kPayloadBytesShown,
-                    std::min(kPageMessages, most - rows.size()), percent_encode(after)));
-    Rows messages = page.objects("messages");
+    const JsonFields page =
+        call.get(fmt::format("{}truncate={}&count={}&after={}", path, kPayloadBytesShown,
+                             std::min(kPageMessages, most - rows.size()), percent_encode(after)));
+    Rows messages = page.objects(list);
     std::move(messages.begin(), messages.end(), std::back_inserter(rows));
     after = page.text_or("next");
   } while (!after.empty() && rows.size() < most);
+  return rows;
+}
+
+void list_retained(const Invocation& call) {
+  const char* path = call.words.size() > 1 ? "retained/{v}/{1}?" : "retained/{v}?";
   print_table(call,
               {"topic", "qos", "expires_in_ms", "payload_bytes", "payload_encoding", "payload"},
-              rows);
+              read_pages(call, path, "messages"));
+}
+
+void list_tree_level(const Invocation& call) {
+  const char* path = call.words.size() > 1 ? "retained-tree/{v}?prefix={1}&" : "retained-tree/{v}?";
+  print_table(call, {"branch", "topic", "qos", "payload_bytes", "payload_encoding", "payload"},
+              read_pages(call, path, "entries"));
 }
 
 JsonFields request_deletion(const Invocation& call, bool dry_run) {
@@ -75,6 +86,14 @@ CommandGroup retained_message_commands() {
        .options = {{"count", "N", "List at most this many messages."}},
        .announcement = "Listing retained messages in vhost '{v}'",
        .run = retained_commands::list_retained},
+      {.usage = "list_retained_tree [PREFIX]",
+       .summary = "List one level of the tree of retained topics",
+       .description = "Each row is a topic with its value, or a branch that has further levels. "
+                      "Give a branch as `PREFIX` to see what is below it.",
+       .example = "list_retained_tree sensors/",
+       .options = {{"count", "N", "List at most this many rows."}},
+       .announcement = "Listing retained topics in vhost '{v}'",
+       .run = retained_commands::list_tree_level},
       {.usage = "delete_retained FILTER",
        .summary = "Delete retained MQTT messages by topic filter",
        .description = "Subscribers are not notified. On a terminal, it asks first.",
