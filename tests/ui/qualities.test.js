@@ -12,6 +12,7 @@ const LISTS = [
   'map',
   'exchanges',
   'clients',
+  'mqtt',
   'policies',
   'shovels',
   'federation',

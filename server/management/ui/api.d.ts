@@ -107,6 +107,8 @@ type Client = Named &
     consumes: string[];
     publishes_to: string[];
     client_properties: Table;
+    mqtt?: MqttDetails;
+    stomp?: Texts<'session_id'>;
   };
 type Channel = Named &
   Counted &

@@ -103,7 +103,7 @@ export const CHANNEL_COLUMNS = [
 ];
 
 /** @param {Client} client */
-function foldedChannels({ name, channels, first_channels }) {
+function foldedChannels({ name, protocol, channels, first_channels }) {
   const line = (/** @type {Client['first_channels'][0]} */ it) =>
     h(
       'li',
@@ -114,6 +114,7 @@ function foldedChannels({ name, channels, first_channels }) {
     );
   return (
     channels > 0 &&
+    protocol.includes('AMQP') &&
     h(
       'details',
       {},
@@ -132,7 +133,7 @@ export const CLIENT_COLUMNS = [
   { head: 'state', sort: 'state', fields: 'state,consumes', cell: stateBadge },
   { head: 'client.consumes', sort: 'consumes', cell: (it) => linkList('queue', it.vhost, it.consumes) },
   { head: 'client.publishes', sort: 'publishes_to', cell: (it) => linkList('exchange', it.vhost, it.publishes_to) },
-  { head: 'channels', sort: 'channels', cell: foldedChannels },
+  { head: 'channels', sort: 'channels', fields: 'channels,protocol', cell: foldedChannels },
   {
     head: 'in',
     sort: 'recv_oct_details.rate',

@@ -2,8 +2,9 @@ import { addressOf, goTo, param } from '../core/address.js';
 import { at, read, request, withQuery } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { live } from '../core/live.js';
-import { hasTag, session } from '../core/session.js';
+import { hasTag, session, vhostNames } from '../core/session.js';
 import { bytesPerSecond, sayBytes, sayCount, t } from '../core/words.js';
+import { mqttFacts, mqttSubscriptions } from '../mqtt/session.js';
 import {
   badge,
   badges,
@@ -11,6 +12,7 @@ import {
   facts,
   folded,
   heading,
+  linkTo,
   panel,
   section,
   valueList,
@@ -20,6 +22,7 @@ import { chart, chartPath, chartTitle, rateCurve } from '../parts/chart.js';
 import { CHANNEL_COLUMNS, CLIENT_COLUMNS, clientName, clientProperty } from '../parts/client-columns.js';
 import { textField } from '../parts/fields.js';
 import { formDialog } from '../parts/forms.js';
+import { stompSubscriptions } from '../parts/stomp-subscriptions.js';
 import { stuckNotes, watchStuckQueues } from '../parts/stuck-clients.js';
 import { pagedList } from '../parts/table.js';
 
@@ -40,20 +43,66 @@ async function closeClient(client, path) {
   });
 }
 
+/** @param {Client} client */
+const seesSession = (client) => vhostNames().includes(client.vhost);
+
+/**
+ * @param {Client} it
+ * @param {TextKey[]} omitted
+ * @returns {[TextKey, Content][]}
+ */
+const columnFacts = (it, omitted = []) =>
+  CLIENT_COLUMNS.slice(1)
+    .filter(({ head }) => !omitted.includes(head))
+    .map(({ head, cell }) => [head, cell(it)]);
+
+/**
+ * @param {Client} it
+ * @returns {[TextKey, Content][]}
+ */
+function protocolFacts(it) {
+  if (it.mqtt) {
+    const name = it.mqtt.client_id;
+    return [
+      ['client.id', seesSession(it) ? linkTo('mqtt-session', { vhost: it.vhost, name }) : name],
+      ...columnFacts(it, ['channels', 'client.consumes', 'client.publishes', 'client.heartbeat']),
+      ...mqttFacts(it.mqtt),
+      ['mqtt.packet_max', sayBytes(it.frame_max)],
+    ];
+  }
+  return [
+    ['client.id', clientProperty(it, 'client_id')],
+    ['stomp.session', it.stomp?.session_id],
+    ...columnFacts(it, it.stomp && ['channels', 'client.consumes', 'client.library']),
+    ['client.frame_max', it.frame_max > 0 && sayBytes(it.frame_max)],
+    ['limit.max-channels', !it.stomp && it.channel_max > 0 && sayCount(it.channel_max)],
+  ];
+}
+
+/**
+ * @param {Client} client
+ * @param {string} path
+ */
+function channelsOrSubscriptions(client, path) {
+  if (client.mqtt) return seesSession(client) && mqttSubscriptions(client.vhost, client.mqtt.client_id);
+  if (client.stomp) return stompSubscriptions(client);
+  return section(
+    'channels',
+    pagedList({ path: () => `${path}/channels`, columns: CHANNEL_COLUMNS, fields: 'confirm,transactional' }),
+  );
+}
+
 /** @param {Client} it */
 const details = (it) => [
   facts([
-    ['client.id', clientProperty(it, 'client_id')],
-    ...CLIENT_COLUMNS.slice(1).map(({ head, cell }) => /** @type {[TextKey, Content]} */ ([head, cell(it)])),
+    ...protocolFacts(it),
     ['client.mechanism', it.auth_mechanism],
-    ['client.frame_max', it.frame_max > 0 && sayBytes(it.frame_max)],
-    ['limit.max-channels', it.channel_max > 0 && sayCount(it.channel_max)],
     ['client.cipher', it.ssl_cipher],
     ['client.subject', it.peer_cert_subject],
     ['client.issuer', it.peer_cert_issuer],
     ['client.validity', it.peer_cert_validity],
   ]),
-  folded('client.properties', valueList(it.client_properties)),
+  !it.mqtt && !it.stomp && folded('client.properties', valueList(it.client_properties)),
 ];
 
 export default async function () {
@@ -83,9 +132,6 @@ export default async function () {
         chartTitle('chart.network'),
       ),
     ),
-    section(
-      'channels',
-      pagedList({ path: () => `${path}/channels`, columns: CHANNEL_COLUMNS, fields: 'confirm,transactional' }),
-    ),
+    channelsOrSubscriptions(client, path),
   ];
 }

@@ -176,6 +176,7 @@ export default async function () {
     ],
   ]);
   const isStream = queue.type === 'stream';
+  const clientId = name.match(/^mqtt-subscription-(.+)qos1$/s)?.[1];
   return [
     heading(
       name,
@@ -186,6 +187,8 @@ export default async function () {
         vhostNote(queue),
         fileNote(queue),
       ),
+      clientId &&
+        linkButton(withIcon('device', t('mqtt.session')), addressOf('mqtt-session', { vhost, name: clientId })),
       linkButton(withIcon('map', t('map.show')), addressOf('map', { vhost, kind: 'queue', first: name, last: name })),
       queue.may_configure &&
         !isStream &&
