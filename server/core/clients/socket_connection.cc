@@ -50,7 +50,7 @@ void SocketConnection::linger(Phase phase, MonotonicMs time) {
   loop_->assert_home();
   enter_phase(phase);
   end_all_pauses();
-  watchdog_.linger_until(loop_->now() + time);
+  watchdog_.linger_until(loop_->clock().now_ms() + time);
   touch_output();
 }
 

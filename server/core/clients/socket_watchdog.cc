@@ -34,8 +34,10 @@ void SocketWatchdog::extend_deadlines(MonotonicMs time) {
 
 void SocketWatchdog::check() {
   if (connection_.lingers()) {
-    if (now() >= deadline_) connection_.end("closed, the client did not answer");
-    return;
+    if (now() < deadline_) return;
+    // Timers run before the output is written, and one iteration can outlast the deadline.
+    connection_.flush();
+    return connection_.end("closed, the client did not answer");
   }
   if (connection_.phase() == ConnectionPhase::kHandshake) return check_handshake();
   connection_.waiting_input_.review();

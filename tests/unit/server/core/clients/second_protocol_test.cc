@@ -31,6 +31,10 @@ class LineConnection final : public SocketConnection {
     flush();
     end("closed by the server");
   }
+  void say_goodbye() {
+    send_line("goodbye");
+    linger(Phase::kFailed, /*time=*/0);
+  }
   std::vector<ConsumerState> consumers() const override { return channel_.states(); }
   ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) override { return &channel_; }
 
@@ -173,6 +177,17 @@ TEST_F(SecondProtocol, GetsThePermissionChecksWithoutAskingForThem) {
   });
   for (const char* line : {"declare other", "send jobs task", "consume jobs"})
     EXPECT_TRUE(request(line).starts_with("ACCESS_REFUSED")) << line;
+}
+
+TEST_F(SecondProtocol, SendsItsLastOutputEvenIfLingeringEndsInTheSameIteration) {
+  ASSERT_EQ(request("login guest guest"), "ok");
+  broker.run_on(0, [](Loop& loop) {
+    auto* connection = connections_of(loop).find_as<LineConnection>(ConnectionId(99));
+    connection->say_goodbye();
+    connection->on_tick();
+  });
+  EXPECT_EQ(next_line(), "goodbye");
+  EXPECT_EQ(next_line(), "");
 }
 
 TEST_F(SecondProtocol, IsBlockedByAnAlarm) {
