@@ -140,7 +140,11 @@ void run_drain(const Options& options, Report* report) {
   std::uint64_t wanted = 0;
   {
     Client client(options);
-    wanted = options.messages.value_or(count_messages(client, options.queue));
+    const std::uint64_t ready = count_messages(client, options.queue);
+    wanted = options.messages.value_or(ready);
+    if (wanted < ready && options.ack == AckMode::kNone && !options.offset) {
+      throw BenchError("drain: --ack none would remove more than --messages. Use --ack multiple.");
+    }
   }
   report->add("queue", options.queue);
   report->add("wanted", wanted);
@@ -148,12 +152,10 @@ void run_drain(const Options& options, Report* report) {
   Options own = options;
   if (own.prefetch == 0) own.prefetch = kDrainPrefetch;
   OrderCheck check(options);
-  std::uint64_t checked = 0;
-  // What the broker sends beyond the wanted number goes back to the queue unseen.
   Consumer consumer(own, options.ack.value_or(AckMode::kMultiple),
-                    [&](std::string_view body, bool redelivered) {
-                      if (checked++ < wanted) check.add(body, redelivered);
-                    });
+                    [&](std::string_view body, bool redelivered) { check.add(body, redelivered); });
+  // What the broker sends beyond the wanted number goes back to the queue unseen.
+  consumer.stop_after(wanted);
   BrokerProcess broker(options.pid);
   broker.start();
   const std::uint64_t begin = now_ns();
@@ -181,8 +183,8 @@ void run_drain(const Options& options, Report* report) {
   report->add("received", consumer.received());
   report->add("redelivered", consumer.redelivered());
   check.report(report);
-  add_rate(report, consumer.received(), check.bytes() / std::max<std::uint64_t>(checked, 1),
-           end - begin);
+  add_rate(report, consumer.received(),
+           check.bytes() / std::max<std::uint64_t>(consumer.received(), 1), end - begin);
   broker.report(report, consumer.received());
   if (!error.empty()) throw BenchError(error);
 }

@@ -89,6 +89,7 @@ void Consumer::on_body(std::string_view part) {
 }
 
 void Consumer::complete(std::string_view body) {
+  if (received() == limit_) return;
   last_complete_ = tag_;
   received_.store(received() + 1, std::memory_order_relaxed);
   if (is_redelivered_) redelivered_.store(redelivered() + 1, std::memory_order_relaxed);

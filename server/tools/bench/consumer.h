@@ -22,6 +22,8 @@ class Consumer final : public Endpoint {
   // Blocking; before the loop runs.
   Client& client() { return client_; }
   void consume(const std::string& queue);
+  // Further messages are neither counted nor acknowledged.
+  void stop_after(std::uint64_t messages) { limit_ = messages; }
   // After the last consume().
   void begin() { client_.set_nonblocking(); }
 
@@ -46,6 +48,7 @@ class Consumer final : public Endpoint {
   const bool write_each_;
   const std::optional<std::uint64_t> offset_;
   const OnMessage on_message_;
+  std::uint64_t limit_ = UINT64_MAX;
   Buffer body_;  // of a message in several frames
   std::uint64_t body_size_ = 0;
   std::uint64_t body_left_ = 0;

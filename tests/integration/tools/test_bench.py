@@ -63,6 +63,21 @@ def test_a_mode_measures_and_leaves_nothing_behind(broker, observer, name, optio
     assert not left
 
 
+@pytest.mark.parametrize("ack", ["each", "multiple"])
+def test_a_partial_drain_leaves_the_other_messages(broker, name, ack):
+    queue = name("bench")
+
+    def run(options, exit_code=0):
+        done = subprocess.run(command(broker, queue, options), capture_output=True, text=True, timeout=60)
+        assert done.returncode == exit_code, done.stdout + done.stderr
+        return done.stdout
+
+    run("fill --messages 100")
+    run("drain --messages 10 --ack none", exit_code=1)
+    assert json.loads(run(f"drain --messages 10 --first 0 --ack {ack}"))["received"] == 10
+    assert json.loads(run("drain --messages 90 --first 10"))["next_number"] == 100
+
+
 @pytest.fixture
 def one_core():
     """Processes that the test starts share one core."""
