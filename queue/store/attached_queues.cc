@@ -24,11 +24,11 @@ void AttachedQueues::unneed(std::uint32_t file, std::uint64_t count) {
   if ((at->second -= count) == 0) needed_.erase(at);
 }
 
-std::vector<std::pair<QueueKey, StoredQueue*>> AttachedQueues::durable() const {
-  std::vector<std::pair<QueueKey, StoredQueue*>> found;
+std::vector<QueueKey> AttachedQueues::durable_or_paged() const {
+  std::vector<QueueKey> found;
   found.reserve(queues_.size());
   for (const auto& [key, queue] : queues_) {
-    if (is_durable(key)) found.emplace_back(key, queue);
+    if (is_durable(key) || paged_.contains(key)) found.push_back(key);
   }
   return found;
 }

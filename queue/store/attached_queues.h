@@ -40,7 +40,8 @@ class AttachedQueues {
   }
   // Null: the queue is gone.
   StoredQueue* find(QueueKey key) const;
-  std::vector<std::pair<QueueKey, StoredQueue*>> durable() const;
+  // The durable queues, and the others that may have pages.
+  std::vector<QueueKey> durable_or_paged() const;
   // Calls command(MessageQueue&, Effects*), and has the queue's owner carry out the effects. False:
   // the queue is gone.
   template <typename Command>

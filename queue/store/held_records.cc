@@ -54,11 +54,16 @@ void HeldRecords::when_settled(QueueKey key, const std::function<void()>& then) 
   one_less();
 }
 
-std::map<QueueKey, std::set<std::uint64_t>> HeldRecords::held_seqs() const {
-  std::map<QueueKey, std::set<std::uint64_t>> seqs;
-  for (const auto& [start, block] : blocks_) {
-    for (std::uint64_t seq = start.seq; seq < start.seq + Block::kPlaces; ++seq) {
-      if ((block.bits & Block::bit_of(seq)) != 0) seqs[start.queue].insert(seq);
+std::vector<std::uint64_t> HeldRecords::held_seqs(const QueueSeq& first,
+                                                  std::uint64_t count) const {
+  std::vector<std::uint64_t> seqs;
+  const std::uint64_t end = first.seq + count;
+  for (QueueSeq start = Block::start_of(first); start.seq < end; start.seq += Block::kPlaces) {
+    const auto block = blocks_.find(start);
+    if (block == blocks_.end()) continue;
+    const std::uint64_t block_end = std::min(end, start.seq + Block::kPlaces);
+    for (std::uint64_t seq = std::max(first.seq, start.seq); seq < block_end; ++seq) {
+      if ((block->second.bits & Block::bit_of(seq)) != 0) seqs.push_back(seq);
     }
   }
   return seqs;

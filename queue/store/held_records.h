@@ -3,9 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
-#include <set>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -48,7 +46,8 @@ class HeldRecords {
   std::optional<Held> release(const QueueSeq& place);
   // Runs when no settlement of that queue is held back any more, of those that are now.
   void when_settled(QueueKey key, const std::function<void()>& then);
-  std::map<QueueKey, std::set<std::uint64_t>> held_seqs() const;
+  // The held ones among `count` consecutive places, in order.
+  std::vector<std::uint64_t> held_seqs(const QueueSeq& first, std::uint64_t count) const;
   // No held record goes to a journal file before this one; UINT32_MAX: none is held.
   std::uint32_t oldest_file() const;
 

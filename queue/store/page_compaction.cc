@@ -41,20 +41,19 @@ struct PageCompaction::Batch {
 
 // Only the disk knows which file has the image of which message, so all parts of a page count as
 // equally alive. The sum over all files is right nevertheless.
-SegmentUse PageCompaction::measure() {
-  SegmentUse use;
-  measured_dead_bytes_ = 0;
-  was_misjudged_ = false;
-  queues_.for_each_stored_page([&](QueueKey, const Page& page) {
-    const std::uint64_t total = std::max<std::uint64_t>(page.location.total_bytes(), 1);
-    const std::uint64_t live = live_bytes_of(page);
-    measured_dead_bytes_ += total - live;
-    const double density = static_cast<double>(live) / static_cast<double>(total);
-    page.location.for_each_part([&](std::uint32_t segment, std::uint64_t bytes) {
-      use[segment] += static_cast<std::uint64_t>(density * static_cast<double>(bytes));
-    });
+void PageCompaction::Measurement::add(const Page& page) {
+  const std::uint64_t total = std::max<std::uint64_t>(page.location.total_bytes(), 1);
+  const std::uint64_t live = live_bytes_of(page);
+  dead_bytes += total - live;
+  const double density = static_cast<double>(live) / static_cast<double>(total);
+  page.location.for_each_part([&](std::uint32_t segment, std::uint64_t bytes) {
+    use[segment] += static_cast<std::uint64_t>(density * static_cast<double>(bytes));
   });
-  return use;
+}
+
+void PageCompaction::note_measured(const Measurement& measurement) {
+  measured_dead_bytes_ = measurement.dead_bytes;
+  was_misjudged_ = false;
 }
 
 bool PageCompaction::needs_new_plan() {

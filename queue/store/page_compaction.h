@@ -27,13 +27,19 @@ class PageCompaction {
   PageCompaction(const StoreParts& parts, AttachedQueues& queues, PageJobs& jobs)
       : parts_(parts), queues_(queues), jobs_(jobs) {}
 
-  // This loop's input for the next plan.
-  SegmentUse measure();
+  // This loop's input for the next plan: the sum over its stored pages.
+  struct Measurement {
+    SegmentUse use;
+    std::uint64_t dead_bytes = 0;
+
+    void add(const Page& page);
+  };
+  void note_measured(const Measurement& measurement);
   // Whether the segment files are large enough to be worth compacting at all.
   bool is_relevant() const {
     return parts_.segments->bytes_on_disk() > parts_.compaction_slack_bytes;
   }
-  // Whether the result of measure() is outdated, so that a state should be saved. Visits all pages.
+  // Whether the last measurement is outdated, so that a state should be saved. Visits all pages.
   bool needs_new_plan();
 
   void follow(Plan plan);
@@ -69,7 +75,7 @@ class PageCompaction {
   std::vector<Candidate> to_move_;  // The last one is next.
   MonotonicMs retry_at_ = 0;
   std::uint64_t measured_dead_bytes_ = 0;
-  bool was_misjudged_ = false;  // A page has more live bytes than measure() has said.
+  bool was_misjudged_ = false;  // A page has more live bytes than were measured.
   bool is_stopped_ = true;
   bool is_copying_ = false;
   std::uint64_t pages_moved_ = 0;

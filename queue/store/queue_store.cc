@@ -289,7 +289,7 @@ void QueueStore::fail() {
 }
 
 void QueueStore::continue_collecting() {
-  if (!may_collect() || pages_.has_pending() || has_pending() || failed_) return;
+  if (!collector_.may_proceed() || pages_.has_pending() || has_pending() || failed_) return;
   collector_.proceed(journal_file_, parts_.segments->format_limit(), &batch_);
 }
 

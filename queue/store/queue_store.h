@@ -103,7 +103,7 @@ class QueueStore {
   }
   // write_turn() has something to do.
   bool needs_turn() const {
-    return has_pending() || turn_waits() || pages_.has_pending() || may_collect();
+    return has_pending() || turn_waits() || pages_.has_pending() || collector_.may_proceed();
   }
   // Writes what was collected. Empty: the disk is full, or failed; it is kept and tried again.
   // Otherwise everything up to now is in the journal below that position, what other loops wrote
@@ -155,9 +155,6 @@ class QueueStore {
   void begin_record();
   bool end_record(const MessageRef& message);
   std::vector<MessageTarget> hold_record(bool* apart);
-  bool may_collect() const {
-    return collector_.active() && pages_.being_written() == 0 && !compaction_.is_copying();
-  }
   static void add_run(StoreId id, std::uint64_t seq, std::uint32_t count,
                       std::vector<SettleRun>* runs);
   void add_settle(StoreId id, std::uint64_t seq, std::uint32_t count) {
@@ -175,7 +172,7 @@ class QueueStore {
   HeldRecords held_{queues_};
   PageJobs pages_{parts_, queues_};
   PageCompaction compaction_{parts_, queues_, pages_};
-  StateCollector collector_{queues_, held_, pages_, compaction_};
+  StateCollector collector_{queues_, held_, pages_, compaction_, parts_.state_step};
 
   RecordBatch batch_;
   std::vector<SettleRun> settles_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -14,7 +15,8 @@
 namespace leveret::queue::store {
 
 // One loop's part of a saved state. Gets the messages that need old journal files out of them, then
-// tells the state as of a moment at which everything in it is in the journal or in stored pages.
+// records each queue at a moment at which all of it is in the journal or in stored pages. With many
+// queues that takes several steps, and the loop serves its clients in between.
 //
 // Lifetime: a member of its QueueStore.
 class StateCollector {
@@ -29,33 +31,61 @@ class StateCollector {
     std::uint32_t format = kFirstFormat;  // of `queue_states`
   };
 
+  // `step`: see Store::Options::state_step.
   StateCollector(AttachedQueues& queues, HeldRecords& held, PageJobs& pages,
-                 PageCompaction& compaction)
-      : queues_(queues), held_(held), pages_(pages), compaction_(compaction) {}
+                 PageCompaction& compaction, std::size_t step)
+      : queues_(queues), held_(held), pages_(pages), compaction_(compaction), step_(step) {}
 
   // Messages leave the files up to `up_to`. Less than `rewrite_bytes` is appended again; more goes
-  // to pages. REQUIRES: !active().
+  // to pages. REQUIRES: the previous state is complete.
   void begin(std::uint32_t up_to, std::uint64_t rewrite_bytes, std::function<void(State)> then);
-  bool active() const { return collecting_.has_value(); }
-  // Takes the next step. REQUIRES: active(), and all records and pages up to now are written.
+  // A state is being collected, and its next step does not have to wait for the worker.
+  bool may_proceed() const { return collecting_ && !awaits_worker(); }
+  // Takes the next step. REQUIRES: may_proceed(), all records up to now are written, and all pages
+  // are handed to the worker.
   void proceed(std::uint32_t current_file, std::uint32_t format_limit, RecordBatch* batch);
 
  private:
+  enum class Phase : std::uint8_t {
+    kStart,
+    kSearch,      // Finds the queues that need the old journal files.
+    kLeave,       // These queues leave the files.
+    kLeft,        // Waits until their messages are written.
+    kRecord,      // Records the queues whose pages are all stored.
+    kRecordRest,  // Records the others, while no page is being written.
+  };
   struct Collecting {
     std::uint32_t up_to = 0;
     std::uint64_t rewrite_bytes = 0;
     std::function<void(State)> then;
-    bool left = false;
+    Phase phase = Phase::kStart;
+    std::vector<QueueKey> to_visit = {};  // in this phase
+    std::vector<QueueKey> for_next_phase = {};
+    std::uint64_t leaving_bytes = 0;
+    PageCompaction::Measurement measurement = {};
+    State state = {};
   };
 
-  // True: something has to be written before the next step.
-  bool leave_journal();
-  State current_state(std::uint32_t format_limit);
+  bool awaits_worker() const;
+  // Calls visit(QueueKey, MessageQueue&) until the step's budget is used up. Returns whether the
+  // phase is complete.
+  template <typename Visit>
+  bool visit_queues(Visit visit);
+  void enter(Phase phase);
+  void start();
+  void search();
+  void leave_journal();
+  void begin_recording();
+  void record_queues(std::uint32_t format_limit);
+  void record(QueueKey key, MessageQueue& core, std::uint32_t format_limit);
+  void finish();
 
   AttachedQueues& queues_;
   HeldRecords& held_;
   PageJobs& pages_;
   PageCompaction& compaction_;
+  const std::size_t step_;
+  std::size_t visited_ = 0;  // queues and pages, in this step
   std::optional<Collecting> collecting_;
 };
 

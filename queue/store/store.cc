@@ -137,6 +137,7 @@ std::unique_ptr<QueueStore> Store::make_queue_store(
   parts.post = std::move(post);
   parts.segment_bytes = options_.segment_bytes;
   parts.compaction_slack_bytes = options_.compaction_slack_bytes;
+  parts.state_step = options_.state_step;
   parts.on_damage = options_.on_damage;
   parts.on_disk_error = [this](const DiskError& error) { take_error(error); };
   return std::make_unique<QueueStore>(std::move(parts));

@@ -43,6 +43,8 @@ class Store {
     std::uint64_t compaction_slack_bytes = 16u << 20;
     MonotonicMs compaction_delay_ms = 3000;
     std::uint64_t shared_body_bytes = kSharedBodyBytes;
+    // For a saved state, a loop visits about so many queues and pages in one turn. At least 1.
+    std::size_t state_step = 1024;
     std::function<std::uint64_t()> random;  // any thread
     RecoveryOptions recovery;
     // Runs when a failed disk ends all durability; any thread, once.

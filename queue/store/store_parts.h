@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 
@@ -19,6 +20,7 @@ struct StoreParts {
   std::int64_t wall_minus_monotonic = 0;              // milliseconds, when the process started
   std::uint64_t segment_bytes = UINT64_MAX;           // see Store::Options
   std::uint64_t compaction_slack_bytes = UINT64_MAX;  // likewise
+  std::size_t state_step = SIZE_MAX;                  // likewise
   // Runs the task on this loop, soon; any thread.
   std::function<void(std::function<void()>)> post;
   // Damage that was found when a page was read; on this loop.

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <map>
 #include <random>
-#include <set>
+#include <vector>
 
 namespace leveret::queue::store {
 namespace {
@@ -34,9 +34,13 @@ TEST(HeldRecords, PlacesAreHeldAndReleasedInAnyOrder) {
       model.erase(place);
     }
   }
-  std::map<QueueKey, std::set<std::uint64_t>> seqs;
-  for (const auto& [place, expected] : model) seqs[place.queue].insert(place.seq);
-  EXPECT_EQ(records.held_seqs(), seqs);
+  std::map<QueueKey, std::vector<std::uint64_t>> seqs;
+  for (const auto& [place, expected] : model) seqs[place.queue].push_back(place.seq);
+  for (const auto& [queue, all] : seqs) {
+    EXPECT_EQ(records.held_seqs({queue, 0}, all.back() + 100), all);
+    EXPECT_EQ(records.held_seqs({queue, all.front() + 1}, all.back() - all.front() - 1),
+              std::vector(all.begin() + 1, all.end() - 1));
+  }
   for (const auto& [place, expected] : model) {
     EXPECT_LE(records.oldest_file(), expected.file);
     records.release(place);
