@@ -7,7 +7,10 @@ namespace leveret::server {
 Transport::Result ClientOutput::write(Transport& transport) {
   if (empty()) {
     constexpr std::size_t kIdleOutput = std::size_t{16} * 1024;
-    if (buffer().capacity() > kIdleOutput) queue_.release();
+    // A fast consumer's buffer would grow again at once, and each doubling copies it.
+    constexpr std::size_t kBusyFillings = 16;
+    if (buffer().capacity() > std::max(kIdleOutput, recent_bytes_ / kBusyFillings))
+      queue_.release();
     return {};
   }
   if (is_lost_) [[unlikely]] {
@@ -17,6 +20,7 @@ Transport::Result ClientOutput::write(Transport& transport) {
   const std::size_t size_before = size();
   const Transport::Result result = transport.write(queue_);
   replies_end_ -= std::min(replies_end_, size_before - size());
+  recent_bytes_ += result.bytes;
   waits_for_socket_ = result.status == Transport::Status::kWait;
   return result;
 }

@@ -37,6 +37,8 @@ class ClientOutput {
   // After a write: updates this connection's part of the broker's unread output. While the total
   // exceeds `budget` bytes, the limit is small.
   void account(std::uint64_t budget);
+  // Called at each tick of the connection, so that only recent writes make it count as busy.
+  void tick() { recent_bytes_ /= 4; }
 
   // Writes what the transport takes. An idle connection gives its buffer back.
   Transport::Result write(Transport& transport);
@@ -94,7 +96,8 @@ class ClientOutput {
   std::size_t replies_end_ = 0;  // the position in the queue behind the last of them
   OutputShare share_;
   ReplyShare reply_share_;
-  std::size_t unasked_ = 0;  // since little waited last
+  std::size_t unasked_ = 0;       // since little waited last
+  std::size_t recent_bytes_ = 0;  // written; see tick()
   Paused paused_;
   std::vector<CreditMail> deferred_credit_;
   Level level_ = Level::kRoomy;

@@ -375,6 +375,7 @@ void SocketConnection::on_tick() {
   watchdog_.check();
   if (has_ended()) return;
   if (client().throttle().tick()) go_on_later();
+  output_.tick();
   // A fleet has many idle connections, and each buffer takes at least 512 bytes.
   if (watchdog_.idle_ms() >= kBuffersKeptMs) {
     if (output_.empty()) output_.queue().release();

@@ -53,6 +53,21 @@ TEST_F(ClientOutputTest, RequestsWaitBehindFourLimitsOfReplies) {
   EXPECT_FALSE(write(1).requests);
 }
 
+TEST_F(ClientOutputTest, OnlyABusyConnectionKeepsALargeBuffer) {
+  const auto keeps_buffer_after = [this](int bursts) {
+    for (int i = 0; i < bursts; ++i) {
+      add(30'000);
+      write(30'000);
+    }
+    write(0);
+    return output.buffer().capacity() > 0;
+  };
+  EXPECT_FALSE(keeps_buffer_after(1));
+  EXPECT_TRUE(keeps_buffer_after(30));
+  output.tick();
+  EXPECT_FALSE(keeps_buffer_after(1));
+}
+
 TEST_F(ClientOutputTest, DeliveriesHoldNoRequest) {
   add(10'000);
   output.note_unasked(0);
