@@ -58,8 +58,9 @@ bool SocketReader::read_once(bool may_wait) {
   }
   // A step of the handshake may have no answer, like connection.tune-ok. With Nagle's algorithm,
   // the client would then hold the next step back for the 40 ms that the kernel waits for an
-  // answer.
-  if (connection_.phase() == ConnectionPhase::kHandshake && connection_.output().empty())
+  // answer. A connection that waits for another thread will answer afterwards.
+  if (connection_.phase() == ConnectionPhase::kHandshake && connection_.output().empty() &&
+      !connection_.is_paused(Pause::kAnswer))
     transport_.acknowledge();
   return true;
 }
