@@ -11,7 +11,6 @@
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
-#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "config/model/arguments.h"
 #include "protocol/base/clock.h"
@@ -32,6 +31,7 @@
 #include "queue/queue_options.h"
 #include "queue/ready_list.h"
 #include "queue/selection/selection.h"
+#include "queue/sparse_seq_set.h"
 
 namespace leveret::queue {
 
@@ -471,7 +471,7 @@ class MessageQueue {
   const bool auto_delete_;
   config::QueueSettings settings_;
   ReadyList ready_;
-  boost::unordered_flat_set<std::uint64_t> unwritten_;  // ready ones that nobody may have yet
+  SparseSeqSet unwritten_;  // ready ones that nobody may have yet
   boost::unordered_flat_map<std::uint64_t, Unacked, std::hash<std::uint64_t>, std::equal_to<>,
                             CountedAllocator<std::pair<const std::uint64_t, Unacked>>>
       unacked_;
