@@ -149,7 +149,8 @@ void ClientContext::declare_queue(QueueDeclaration wanted, bool with_counts,
       wanted.server_named = true;
     }
     const ErrorResult refusal = access().configure_queue(wanted.name);
-    if (!refusal) wanted.refusal_if_new = access().create_queue(wanted);
+    if (!refusal)
+      wanted.refusal_if_new = access().create_queue(wanted, connection_.settings().mqtt);
     drawn_queue_name_.clear();
     if (refusal) return then({refusal});
   }
@@ -257,6 +258,8 @@ std::optional<ReadableQueue> ClientContext::find_readable_queue(std::string_view
                                                                 ErrorResult* error) const {
   std::string stripped = strip_line_ends(name);
   *error = access().read_queue(stripped);
+  if (!*error && client_id_.empty())
+    *error = access().read_mqtt_queue(stripped, connection_.settings().mqtt);
   if (*error) return std::nullopt;
   if (const auto id = vhost_->routes->find_queue(stripped))
     return ReadableQueue(*id, std::move(stripped), rights_->version());

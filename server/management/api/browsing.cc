@@ -39,8 +39,11 @@ void refuse_other_keys(const JsonFields& json, std::initializer_list<std::string
 }
 
 QueueRows readable_queue(Call& call) {
-  if (!call.may(call["vhost"], config::Access::kRead, "queue", call["name"]))
-    throw ApiError::not_authorised();
+  const auto read = [&call](const AccessCheck& check) {
+    if (auto refusal = check.read_queue(call["name"])) return refusal;
+    return check.read_mqtt_queue(call["name"], call.node.settings.get()->mqtt);
+  };
+  if (!call.passes(call["vhost"], read)) throw ApiError::not_authorised();
   QueueRows rows(call.node, {call["vhost"], call["name"]});
   require_found(!rows.empty());
   if (rows.front().listed.exclusive_owner != ConnectionId())

@@ -145,6 +145,24 @@ def test_topic_permissions_do_not_become_wider(start, connect):
     channel.closed_with(403, method="basic.publish")
 
 
+def test_a_session_queue_is_no_way_around_topic_permissions(start, connect):
+    daemon, client = start()
+    api, queue = Api(daemon), "mqtt-subscription-ownqos1"
+    narrow = api.add_user("narrow", "management")
+    api("PUT", "topic-permissions/%2F/narrow", {"exchange": "amq.topic", "write": "", "read": r"^s\.[^.]+$"})
+    connection = connect(daemon.address, user="narrow", password="s3cret")
+    channel = connection.channel()
+    channel.bind(channel.queue(queue), "amq.topic", "s.*")
+    client().publish("s/new.secret")
+    for method, fields in [("basic.get", {"queue": queue}), ("basic.consume", {"queue": queue}), (
+            "queue.declare", {"queue": "mqtt-subscription-newqos1", "arguments": {"x-dead-letter-exchange": ""}})]:
+        channel = connection.channel()
+        channel.send(method, **fields)
+        channel.closed_with(403, method=method)
+    assert narrow.send("POST", f"queues/%2F/{queue}/peek", {})[0] == 401
+    assert len(connect(daemon.address).channel().bodies(queue)) == 1
+
+
 @pytest.mark.parametrize(("suffix", "arguments"), [
     ("qos0", {}), ("qos1", {}), ("qos1", {"x-binding-key": "b.c.#", "x-mqtt-subscription-opts": {"qos": 1}})])
 def test_a_subscription_from_rabbitmq_matches_dots_and_slashes(start, suffix, arguments):
