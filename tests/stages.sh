@@ -59,14 +59,14 @@ beside other-clients ui
 
 # install_for_stages STAGE...
 install_for_stages() {
-  local name packages=(python3 libgtest-dev librapidcheck-dev)
+  local name had_mosquitto=false packages=(python3 libgtest-dev librapidcheck-dev)
   for name in "$@"; do
     case $name in
       build-asan | build-fuzz) packages+=(clang-19 libclang-rt-19-dev) ;;
       scripts | wire* | conservation | docs | crash | python-clients | cluster* | operations | ui)
         packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
       docs) packages+=(curl python3-jsonschema python3-yaml) ;;
-      wire*) packages+=(gcc mount util-linux iproute2 mosquitto-clients python3-paho-mqtt python3-stomp) ;;
+      wire*) packages+=(gcc mount util-linux iproute2 mosquitto mosquitto-clients python3-paho-mqtt python3-stomp) ;;
       python-clients | operations) packages+=(python3-amqp python3-kombu python3-aio-pika python3-celery) ;;&
       other-clients | cluster* | operations)
         packages+=(gcc librabbitmq-dev amqp-tools golang-go golang-github-rabbitmq-amqp091-go-dev ruby-bunny
@@ -88,7 +88,11 @@ install_for_stages() {
   done
   ! is_full_run || packages+=(libbenchmark-dev)
   mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
+  [ ! -e /usr/sbin/mosquitto ] || had_mosquitto=true
   install_build_packages && install_missing "${packages[@]}" && need_program /usr/bin/python3 3.11 || return 1
+  if ! $had_mosquitto && [ -e /usr/sbin/mosquitto ] && [ -d /run/systemd/system ]; then
+    echo "Debian starts Mosquitto on port 1883. No test needs that service: sudo systemctl disable --now mosquitto" >&2
+  fi
   if [[ " $* " = *" build"* ]] && { is_full_run || [ "$LEVERET_CLUSTER" = ON ]; }; then
     install_cluster_packages || return 1
   fi

@@ -81,15 +81,15 @@ class Client:
     """`will` is (topic, properties). With `keep`, the session is resumed and lasts for an hour."""
 
     def __init__(self, address, client_id="", version=5, keep=False, login=("guest", "guest"), will=None,
-                 keep_alive=0, code=0, will_retain=False, **properties):
+                 keep_alive=0, code=0, will_payload=b"gone", will_qos=1, will_retain=False, **properties):
         self.socket = socket.create_connection(address, 60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.stream = self.socket.makefile("rb")
         self.version, self.last_id, self.early = version, 0, []
         flags, payload = 0 if keep else 2, sized(client_id)
         if will:
-            flags |= 0x0C | will_retain << 5
-            payload += self.encode(will[1]) + sized(will[0]) + sized("gone")
+            flags |= 4 | will_qos << 3 | will_retain << 5
+            payload += self.encode(will[1]) + sized(will[0]) + sized(will_payload)
         if login:
             flags |= 0xC0
             payload += sized(login[0]) + sized(login[1])
