@@ -276,7 +276,7 @@ void ConnectSteps::await_ledger() {
   connection_.outbound().restore_notes();
   for (const Ledger::Restored& restored : ledger->take_restored()) {
     if (restored.sent == MessageSeq()) {
-      connection_.inbound().restore(restored.packet_id, restored.marker);
+      connection_.inbound().restore(restored);
     } else {
       connection_.outbound().restore(restored.packet_id, restored.sent, restored.marker);
     }

@@ -77,8 +77,11 @@ bool Inbound::on_publish(wire::Publish publish) {
     number = acks_.add({type, {publish.id}});
   }
   // A crash may have kept the packet id and lost the retained message, which has another store.
-  if (publish.retain && (!is_repeated || earlier->second.is_restored))
+  // Once that store has it, a repetition must not replace a newer value.
+  if (publish.retain && (!is_repeated || std::exchange(earlier->second.must_retain, false))) {
+    if (is_repeated) earlier->second.shrink_at = number;
     retain(publish, message, number);
+  }
   if (is_repeated) {
     incoming_.charge(parts.body_size);
     wait_for_ledger(number);
@@ -201,7 +204,7 @@ Reason Inbound::submit(const wire::Publish& publish, queue::MessageRef message,
                        std::uint64_t number) {
   Ledger* ledger = publish.qos == 2 ? connection_.ledger() : nullptr;
   const MessageSeq marker = ledger == nullptr ? MessageSeq() : ledger->last_marker();
-  const bool is_large = ledger != nullptr && Ledger::is_large(*message);
+  const bool shrinks = ledger != nullptr && (publish.retain || Ledger::is_large(*message));
   Reason reason = Reason::kSuccess;
   incoming_.submit(
       std::move(message),
@@ -224,7 +227,7 @@ Reason Inbound::submit(const wire::Publish& publish, queue::MessageRef message,
         Unreleased& added = unreleased_[publish.id];
         ++unreleased_here_;
         if (ledger != nullptr && ledger->last_marker() != marker)
-          added = {ledger->last_marker(), false, is_large ? number : 0};
+          added = {.marker = ledger->last_marker(), .shrink_at = shrinks ? number : 0};
       });
   return reason;
 }
@@ -252,7 +255,7 @@ bool Inbound::forget(std::uint16_t id) {
 void Inbound::shrink_marker(std::uint16_t id) {
   const auto at = unreleased_.find(id);
   if (at != unreleased_.end() && at->second.shrink_at == acks_.front_number())
-    at->second.marker = connection_.ledger()->shrink(at->second.marker, id);
+    at->second.marker = connection_.ledger()->shrink(at->second.marker, id, /*must_retain=*/false);
 }
 
 void Inbound::wait_for_ledger(std::uint64_t number) {

@@ -9,6 +9,7 @@
 
 #include "server/core/clients/incoming_publish.h"
 #include "server/core/clients/outcome_queue.h"
+#include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/message_mapping.h"
 
 namespace leveret::server::mqtt {
@@ -30,7 +31,9 @@ class Inbound {
   bool on_publish(wire::Publish publish);
   bool on_pubrel(std::uint16_t id);
   // A QoS 2 message of an earlier connection awaits its PUBREL.
-  void restore(std::uint16_t id, MessageSeq marker) { unreleased_[id] = {marker, true}; }
+  void restore(const Ledger::Restored& from) {
+    unreleased_[from.packet_id] = {from.marker, true, from.must_retain};
+  }
 
   // One outcome of the publish with this number has come. The first failure is reported.
   void settle(std::uint64_t number, Reason reason);
@@ -49,7 +52,9 @@ class Inbound {
   struct Unreleased {
     MessageSeq marker;  // 0: it is not stored
     bool is_restored = false;
-    std::uint64_t shrink_at = 0;  // for a large marker: the number of its PUBREC in acks_
+    bool must_retain = false;  // see Ledger::Restored
+    std::uint64_t shrink_at =
+        0;  // for a large or retained message: the number of its PUBREC in acks_
   };
 
   // False: the connection has ended.

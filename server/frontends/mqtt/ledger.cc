@@ -18,8 +18,10 @@ constexpr std::string_view kNoteMarker = "amq.mqtt.note";
 
 Ledger::Restored read_marker(MessageSeq marker, const queue::Message& message) {
   const std::string_view body = message.body();
-  if (message.exchange() != kSentMarker || body.size() != kSentMarkerBytes)
-    return {marker, envelope_of(message).packet_id, {}};
+  if (message.exchange() != kSentMarker || body.size() != kSentMarkerBytes) {
+    const Envelope envelope = envelope_of(message);
+    return {marker, envelope.packet_id, {}, envelope.retain};
+  }
   return {marker, protocol::load_u16(body.data()), MessageSeq(protocol::load_u64(body.data() + 2))};
 }
 
@@ -33,7 +35,8 @@ Ledger::Ledger(SocketConnection& connection, const QueueId& queue)
 bool Ledger::continue_loading() {
   for (const Restored& large : std::exchange(large_, {})) {
     // The queue delivers the replacement, which is then restored like any other marker.
-    if (shrink(large.marker, large.packet_id) == large.marker) restored_.push_back(large);
+    if (shrink(large.marker, large.packet_id, large.must_retain) == large.marker)
+      restored_.push_back(large);
   }
   return !stored() || (stored().counts().ready == 0 && large_.empty());
 }
@@ -93,10 +96,11 @@ bool Ledger::is_large(const queue::Message& message) {
   return message.image().size() > kMarkerBytesMax;
 }
 
-MessageSeq Ledger::shrink(MessageSeq marker, std::uint16_t packet_id) {
+MessageSeq Ledger::shrink(MessageSeq marker, std::uint16_t packet_id, bool must_retain) {
   wire::Publish publish;
   publish.qos = 2;
   publish.id = packet_id;
+  publish.retain = must_retain;
   Provenance provenance;
   provenance.with_packet_id = true;
   std::string scratch;

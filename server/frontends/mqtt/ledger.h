@@ -19,7 +19,7 @@ namespace leveret::server::mqtt {
 //
 //   received   The client's own message, with its packet id in a header. The publisher adds id()
 //              to the message's queues, so one journal record holds both. Once that is stored,
-//              a large one is replaced by a message that has only the header.
+//              a large or retained one is replaced by a message that has only the header.
 //   sent       The packet id, and the seq of the message in the session's queue. While that queue
 //              has the message, PUBLISH is repeated. Afterwards PUBREL is.
 //   note       A field table of RetainedFeed or SentCopies. A release that knows no notes removes
@@ -31,7 +31,8 @@ class Ledger final : private Receiver {
   struct Restored {
     MessageSeq marker;
     std::uint16_t packet_id = 0;
-    MessageSeq sent;  // 0: a received message
+    MessageSeq sent;           // 0: a received message
+    bool must_retain = false;  // the store of retained messages may not have it
   };
   struct Note {
     std::string_view kind() const { return message->routing_key(); }
@@ -62,7 +63,7 @@ class Ledger final : private Receiver {
   static bool is_large(const queue::Message& message);
   // Replaces the marker of a received message by a small one, and returns that.
   // REQUIRES: the message is stored in all its queues.
-  MessageSeq shrink(MessageSeq marker, std::uint16_t packet_id);
+  MessageSeq shrink(MessageSeq marker, std::uint16_t packet_id, bool must_retain);
   // Does nothing for 0.
   void remove(MessageSeq marker);
   // As when_session_stored(), and also waits for the removals so far.

@@ -168,6 +168,14 @@ def test_a_subscriber_that_joins_a_stream_never_goes_back(mqtt, retain):
         counting.result()
 
 
+def test_a_repeated_qos2_message_does_not_replace_a_newer_value(mqtt):
+    writer = mqtt.client("writer", keep=True)
+    writer.expect_ack(PUBREC, writer.send_publish(TOPICS[0], b"old", 2, retain=True, packet_id=1))
+    mqtt.publish(TOPICS[:1], b"new")
+    mqtt.client("writer", keep=True).publish(TOPICS[0], b"old", 2, retain=True, packet_id=1, dup=True)
+    assert history(mqtt, mqtt.client().subscribe("state/#")) == {TOPICS[0]: [b"new"]}
+
+
 def test_a_store_without_change_numbers_is_read(mqtt, tmp_path):
     mqtt.publish(TOPICS[:2], b"old")
     mqtt.daemon.stop()
