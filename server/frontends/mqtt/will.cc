@@ -115,8 +115,10 @@ void WillPublisher::submit() {
   const std::string ended =
       why_login_ended(loop().part<Users>(), owner_.identity, /*from_loopback=*/true);
   if (!ended.empty()) return drop(ended);
+  // The session of the client may have a subscription with No Local.
+  const Provenance provenance{.origin = owner_.client_id, .wall_ms = loop().wall_ms()};
   const std::string_view properties =
-      to_amqp_properties(will_.as_publish(), style, {.wall_ms = loop().wall_ms()}, &scratch);
+      to_amqp_properties(will_.as_publish(), style, provenance, &scratch);
   queue::Message::Parts parts;
   if (const auto error = incoming_.check(properties, will_.payload.size(), "", &parts))
     return drop(error->text);

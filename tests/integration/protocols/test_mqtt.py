@@ -433,6 +433,14 @@ def test_connect_is_refused_if_the_exchange_has_no_topics(own):
     own.daemon.wait_log("'devices' in vhost 'other' is of type direct")
 
 
+def test_no_local_applies_to_the_will_of_a_persistent_session(mqtt):
+    watcher = mqtt.client().subscribe("echo/will")
+    mqtt.client("echo", keep=True, will=("echo/will", {})).subscribe("echo/+", 0x05).close()
+    watcher.receive()
+    watcher.publish("echo/later")
+    assert mqtt.client("echo", keep=True).receive().topic == "echo/later"
+
+
 def test_no_local_applies_to_retained_messages(mqtt):
     client = mqtt.client().subscribe("local/a", 0x05)
     client.publish("local/a", retain=True)
