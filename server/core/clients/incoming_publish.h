@@ -68,7 +68,8 @@ class IncomingPublish {
         terms_(terms) {}
 
   void begin(std::string_view exchange, std::string_view routing_key, bool mandatory) {
-    exchange_.assign(exchange);
+    checked_ = nullptr;
+    if (exchange_ != exchange) exchange_.assign(exchange);
     routing_key_.assign(routing_key);
     mandatory_ = mandatory;
     if (has_fixed_queue()) [[unlikely]]
@@ -147,9 +148,6 @@ class IncomingPublish {
   bool has_disk_room(std::uint64_t bytes) const {
     return journal_of(connection_.loop()).commit_point().has_room(bytes);
   }
-  const RouteCache::Entry* cached_route() const {
-    return route_cache_.find(exchange_, routing_key_, route_versions());
-  }
   bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
   // The end of check() if changes_messages_ is set.
@@ -178,7 +176,8 @@ class IncomingPublish {
   Counts counts_;
   std::string counted_exchange_;
   RouteCache route_cache_;
-  const RouteCache::Entry* cached_ = nullptr;  // the result of the last route(), if it is cached
+  const RouteCache::Entry* checked_ = nullptr;  // what check() has found in the cache
+  const RouteCache::Entry* cached_ = nullptr;   // the result of the last route(), if it is cached
   std::string exchange_;
   std::string routing_key_;
   // With a fixed queue, the two above lead to that queue, and the message gets these.
@@ -187,10 +186,10 @@ class IncomingPublish {
   std::string properties_;  // only if they had to be rewritten
   std::string stamped_properties_;
   std::string headers_;
+  std::string mqtt_topic_;  // from the headers; the route depends on it
   std::vector<std::string> extra_keys_;
   bool mandatory_ = false;
   bool require_all_ = false;
-  bool has_mqtt_topic_ = false;  // Its route then depends on more than its key.
   bool repeatable_ = true;
   bool starts_gather_ = false;
   // One flag for both rare cases, so that other publishers make one test.

@@ -24,6 +24,9 @@ class RouteCache {
     bool used = false;
     std::vector<QueueId> queues;
     exchange::RouteEvents events;
+    // Several MQTT topics have the same key, and the route is valid only for this one. Empty: the
+    // message carried none.
+    std::string mqtt_topic;
   };
 
   // Null: not known under these versions.
@@ -41,7 +44,7 @@ class RouteCache {
   // Returns null if the route is not kept.
   const Entry* put(std::string_view exchange, std::string_view routing_key,
                    const RouteVersions& versions, const std::vector<QueueId>& queues,
-                   const exchange::RouteEvents& events = {}) {
+                   const exchange::RouteEvents& events = {}, std::string_view mqtt_topic = {}) {
     // Long lists are found again faster than they are copied.
     if (queues.size() > kQueuesMax) return nullptr;
     if (entries_.empty()) entries_.resize(kEntries);
@@ -52,6 +55,7 @@ class RouteCache {
     entry.used = true;
     entry.queues.assign(queues.begin(), queues.end());
     entry.events.assign(events.begin(), events.end());
+    if (entry.mqtt_topic != mqtt_topic) entry.mqtt_topic.assign(mqtt_topic);
     return &entry;
   }
 

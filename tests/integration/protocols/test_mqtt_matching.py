@@ -94,6 +94,16 @@ def test_a_dot_is_ordinary_between_mqtt_clients_and_separates_words_for_amqp(sta
         assert (message.topic, message.properties["subscription_id"]) == ("s/a/b", [1, 2, 4, 5, 6])
 
 
+def test_topics_with_the_same_key_do_not_share_a_cached_route(start):
+    _, client = start()
+    reader, sender = client().subscribe("s/+"), client()
+    for topic in ("s/a.b", "s/a.b", "s/a/b", "s/a/b", "s/a.b", "s.a/b", "s.a/b", "s/a.b"):
+        assert sender.publish(topic) == (0 if topic == "s/a.b" else UNROUTED)
+    assert topics(reader, 4) == ["s/a.b"] * 4
+    pipeline(reader, UNSUBSCRIBE, ["s/+"])
+    assert sender.publish("s/a.b") == UNROUTED
+
+
 def test_retained_messages_and_wills_keep_their_dots(start):
     _, client = start()
     for topic in ("s/a.b", "s/a/b"):
