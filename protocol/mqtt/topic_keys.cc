@@ -22,19 +22,23 @@ std::size_t find_sparkplug_dot(std::string_view text, std::string_view dot, char
   return end != at + dot.size() && end != text.npos && text[end] == separator ? at : 0;
 }
 
+// Unlike with std::replace(), the compiler can handle many characters at a time.
+void assign_replacing(std::string_view text, char from, char to, std::string* out) {
+  out->resize(text.size());
+  std::ranges::transform(text, out->data(), [from, to](char c) { return c == from ? to : c; });
+}
+
 }  // namespace
 
 std::string_view key_of_topic(std::string_view topic, bool sparkplug, std::string* scratch) {
-  scratch->assign(topic);
-  std::replace(scratch->begin(), scratch->end(), '/', '.');
+  assign_replacing(topic, '/', '.', scratch);
   if (const std::size_t at = sparkplug ? find_sparkplug_dot(topic, ".", '/') : 0; at != 0)
     scratch->replace(at, 1, kSparkplugDot);
   return *scratch;
 }
 
 std::string_view topic_of_key(std::string_view key, bool sparkplug, std::string* scratch) {
-  scratch->assign(key);
-  std::replace(scratch->begin(), scratch->end(), '.', '/');
+  assign_replacing(key, '.', '/', scratch);
   if (const std::size_t at = sparkplug ? find_sparkplug_dot(key, kSparkplugDot, '.') : 0; at != 0)
     scratch->replace(at, kSparkplugDot.size(), 1, '.');
   return *scratch;

@@ -37,6 +37,7 @@ bool has_valid_wildcards(std::string_view filter) {
 }
 
 bool levels_match(std::string_view filter, std::string_view topic, char separator) {
+  if (filter == topic) return true;
   std::size_t in_topic = 0;
   for (std::size_t i = 0; i < filter.size(); ++i) {
     if (filter[i] == '#') return true;
