@@ -77,7 +77,7 @@ void ClientConsumers::start(const ReadableQueue& queue, std::unique_ptr<ClientCo
   added.terms.priority = arguments.priority;
   added.own_ack_timeout_ms = arguments.timeout_ms;
   added.client = std::make_shared<TracedClient>(connection_.client().traced_as(channel_.value));
-  by_tag_.emplace(added.tag, &added);
+  if (!by_key_.empty()) by_tag_.emplace(added.tag, &added);
   by_key_.emplace(added.key, std::move(consumer));
   attach(queue, added, global_prefetch, std::move(then));
 }
@@ -168,6 +168,8 @@ void ClientConsumers::set_paused(const ClientConsumer& consumer, bool paused) co
 }
 
 ClientConsumer* ClientConsumers::find(std::string_view tag) const {
+  if (by_key_.empty()) return nullptr;
+  if (ClientConsumer* first = by_key_.begin()->second.get(); first->tag == tag) return first;
   const auto at = by_tag_.find(tag);
   return at == by_tag_.end() ? nullptr : at->second;
 }

@@ -171,7 +171,8 @@ class ClientConsumers {
   ConsumerKey last_key_ = 0;
   bool has_logged_refused_get_ = false;
   std::map<ConsumerKey, std::unique_ptr<ClientConsumer>> by_key_;
-  std::map<std::string_view, ClientConsumer*> by_tag_;  // the keys point into the consumers
+  // The keys point into the consumers. It may lack the first of by_key_, usually the only one.
+  std::map<std::string_view, ClientConsumer*> by_tag_;
   Counts counts_;
   std::uint64_t last_tag_ = 0;
   std::uint64_t got_bytes_ = 0;  // the memory of the last message of get()

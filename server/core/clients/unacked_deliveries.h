@@ -2,7 +2,7 @@
 
 #include <cstdint>
 #include <deque>
-#include <optional>
+#include <memory>
 #include <vector>
 
 #include "protocol/base/ids.h"
@@ -30,7 +30,7 @@ class UnackedDeliveries {
 
   void add(const Entry& entry) {
     if (!entries_) [[unlikely]]
-      entries_.emplace();
+      entries_ = std::make_unique<Entries>();
     entries_->push_back(entry);
     ++alive_;
   }
@@ -58,10 +58,12 @@ class UnackedDeliveries {
   bool empty() const { return alive_ == 0; }
 
  private:
+  using Entries = std::deque<Entry, queue::CountedAllocator<Entry>>;
+
   void drop_settled();
 
   // Made for the first entry, because even an empty deque allocates a block.
-  std::optional<std::deque<Entry, queue::CountedAllocator<Entry>>> entries_;
+  std::unique_ptr<Entries> entries_;
   std::size_t alive_ = 0;
 };
 

@@ -4,39 +4,53 @@
 #include "server/frontends/mqtt/mqtt_connection.h"
 
 namespace leveret::server::mqtt {
+namespace {
 
-wire::Publish PublishWriter::compose(MqttConnection& connection, const Delivery& delivery) {
+// The connections of a loop share these buffers, so that an idle one needs none.
+struct PublishScratch {
+  std::string topic;
+  std::string properties;
+};
+thread_local PublishScratch publish_scratch;
+
+// The packet without a topic alias. Its views may point into `scratch`.
+wire::Publish compose_publish(MqttConnection& connection, const Delivery& delivery,
+                              PublishScratch& scratch) {
   const Agreement& agreed = connection.agreed();
   const queue::Message& message = *delivery.message;
   wire::Publish publish;
   publish.topic =
-      delivery.topic.empty() ? agreed.style.to_topic(delivery.key, &topic_) : delivery.topic;
+      delivery.topic.empty() ? agreed.style.to_topic(delivery.key, &scratch.topic) : delivery.topic;
   publish.payload = message.body();
   publish.id = delivery.packet_id;
   publish.qos = delivery.qos;
   publish.retain = delivery.retain;
   // A message of a shared subscription may have been sent to another client, but not to this one.
   publish.dup = delivery.qos > 0 && delivery.redelivered && delivery.group == 0;
-  properties_.clear();
+  scratch.properties.clear();
   if (agreed.version == wire::Version::k5) {
     const Loop& loop = connection.loop();
     append_mqtt_properties(message, agreed.style, message.expiration_ms() < 0 ? 0 : loop.wall_ms(),
-                           loop.now() - delivery.published_at, &properties_);
+                           loop.now() - delivery.published_at, &scratch.properties);
     for (const std::uint32_t id : delivery.subscription_ids)
-      wire::append_property(&properties_, {wire::PropertyId::kSubscriptionId, id});
+      wire::append_property(&scratch.properties, {wire::PropertyId::kSubscriptionId, id});
   }
-  publish.properties = properties_;
+  publish.properties = scratch.properties;
   return publish;
 }
 
+}  // namespace
+
 bool PublishWriter::fits(MqttConnection& connection, const Delivery& delivery) {
   const Agreement& agreed = connection.agreed();
-  return wire::publish_size(agreed.version, compose(connection, delivery)) <= agreed.packet_max;
+  return wire::publish_size(agreed.version, compose_publish(connection, delivery,
+                                                            publish_scratch)) <= agreed.packet_max;
 }
 
 bool PublishWriter::write(MqttConnection& connection, const Delivery& delivery) {
   const Agreement& agreed = connection.agreed();
-  wire::Publish publish = compose(connection, delivery);
+  PublishScratch& scratch = publish_scratch;
+  wire::Publish publish = compose_publish(connection, delivery, scratch);
   const std::size_t size = wire::publish_size(agreed.version, publish);
   if (size > agreed.packet_max) return false;
 
@@ -51,8 +65,8 @@ bool PublishWriter::write(MqttConnection& connection, const Delivery& delivery) 
           aliases_.emplace(publish.topic, static_cast<std::uint16_t>(aliases_.size() + 1)).first;
     }
     if (alias != aliases_.end())
-      wire::append_property(&properties_, {wire::PropertyId::kTopicAlias, alias->second});
-    publish.properties = properties_;
+      wire::append_property(&scratch.properties, {wire::PropertyId::kTopicAlias, alias->second});
+    publish.properties = scratch.properties;
   }
 
   OutputQueue& output = connection.output();
@@ -65,9 +79,9 @@ bool PublishWriter::write(MqttConnection& connection, const Delivery& delivery) 
   }
   if (delivery.is_stored) connection.note_reliance();
   connection.note_delivery(size_before);
-  // One message with large properties must not cost the connection that memory permanently.
+  // One message with large properties must not cost the loop that memory permanently.
   constexpr std::size_t kKeptBytes = 4096;
-  if (properties_.capacity() > kKeptBytes) std::string().swap(properties_);
+  if (scratch.properties.capacity() > kKeptBytes) std::string().swap(scratch.properties);
   return true;
 }
 

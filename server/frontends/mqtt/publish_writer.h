@@ -20,12 +20,7 @@ class PublishWriter {
   bool fits(MqttConnection& connection, const Delivery& delivery);
 
  private:
-  // The packet without a topic alias. Its views are valid until the next call.
-  protocol::mqtt::Publish compose(MqttConnection& connection, const Delivery& delivery);
-
   std::map<std::string, std::uint16_t, std::less<>> aliases_;
-  std::string topic_;
-  std::string properties_;
 };
 
 }  // namespace leveret::server::mqtt
