@@ -198,7 +198,7 @@ class DefinitionPlan {
     if (vhost == nullptr || (record == nullptr && !file_queues_.contains(queue)))
       return std::nullopt;
     const config::QueueSettings declared =
-        record != nullptr && !file_queues_.contains(queue) ? record->from_arguments
+        record != nullptr && !file_queues_.contains(queue) ? *record->from_arguments
         : record != nullptr && !new_arguments_.contains(queue)
             ? with_pending_protection(*vhost, *record, *file_queues_.at(queue))
             : settings_from_file(*vhost, record == nullptr ? QueueRecord() : *record,

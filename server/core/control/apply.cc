@@ -70,7 +70,7 @@ void apply_queues(Control& control, const config::Definitions& definitions) {
     if (Vhost* vhost = control.vhosts.find(queue.vhost)) {
       if (QueueRecord* record = vhost->find_queue(queue.name)) {
         config::QueueSettings settings = with_pending_protection(*vhost, *record, queue);
-        if (settings != record->from_arguments) control.sweep.add_queue(queue.vhost, queue.name);
+        if (settings != *record->from_arguments) control.sweep.add_queue(queue.vhost, queue.name);
         record->from_arguments = std::move(settings);
       }
     }
@@ -134,7 +134,7 @@ void apply_bindings(Control& control, const config::Definitions& definitions) {
 
 config::QueueSettings with_pending_protection(const Vhost& vhost, const QueueRecord& record,
                                               const config::QueueDefinition& queue) {
-  config::QueueSettings result = record.from_arguments;
+  config::QueueSettings result = *record.from_arguments;
   const config::QueueSettings file = settings_from_file(vhost, record, queue);
   if (record.exclusive || file.type != result.type) return result;
   // `result` may still have the protection of an earlier file.

@@ -25,9 +25,9 @@ ErrorResult refuse_binding(const Vhost& vhost, const exchange::ExchangeSpec& sou
   if (auto error = check_conflict(vhost.routes, source, binding)) return error;
   // validate() has refused an exchange as the destination of this type.
   if (source.type == exchange::ExchangeType::kLocalRandom &&
-      vhost.queues.at(binding.destination).from_arguments.type != config::QueueType::kClassic) {
+      vhost.queues.at(binding.destination).from_arguments->type != config::QueueType::kClassic) {
     return config::precondition_error(
-        "Queue type " + type_module(vhost.queues.at(binding.destination).from_arguments.type) +
+        "Queue type " + type_module(vhost.queues.at(binding.destination).from_arguments->type) +
         " not valid for this exchange type");
   }
   return std::nullopt;
@@ -82,7 +82,7 @@ void change_binding(Control& control, const BindingChange& change,
   }
   if (!binding.to_exchange) {
     QueueRecord* queue = vhost->find_queue(binding.destination);
-    if (queue == nullptr || queue->from_arguments.delays || is_key_queue(binding.destination)) {
+    if (queue == nullptr || queue->from_arguments->delays || is_key_queue(binding.destination)) {
       return missing(config::no_queue_error(binding.destination, change.vhost));
     }
     if (queue->deleting) return queue->after_delete.push_back(control.turn.with_actor(again));

@@ -123,7 +123,7 @@ void emit_queue_created(Turn& turn, const Vhost& vhost, const std::string& name,
                  .boolean("durable", queue.durable)
                  .boolean("exclusive", queue.exclusive)
                  .boolean("auto_delete", queue.auto_delete)
-                 .string("type", type_module(queue.from_arguments.type))
+                 .string("type", type_module(queue.from_arguments->type))
                  .table("arguments", queue.arguments)
                  .take()});
 }

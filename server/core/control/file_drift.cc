@@ -61,7 +61,7 @@ std::string arguments_from_file(const Vhost& vhost, const QueueRecord& record,
 bool can_change_argument(const QueueRecord& record, std::string_view key) {
   const config::ArgumentRule* rule = config::find_queue_argument_rule(key);
   if (rule == nullptr) return key != config::kQueueType;
-  const config::QueueType type = record.from_arguments.type;
+  const config::QueueType type = record.from_arguments->type;
   if (!knows(*rule, type) || (record.is_legacy && was_refused(*rule, type))) return false;
   return config::find_policy_key(key) != nullptr ||
          config::find_policy_key(key.substr(2)) != nullptr;
@@ -247,7 +247,7 @@ config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& 
                                   &settings, record.is_legacy);
   // An operator may have paused or resumed the queue since its declaration.
   if (!changed_table_keys(record.arguments, wanted).contains("x-paused"))
-    settings.paused = record.from_arguments.paused;
+    settings.paused = record.from_arguments->paused;
   return settings;
 }
 

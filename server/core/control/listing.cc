@@ -91,7 +91,7 @@ std::vector<ListedQueue> list_queues(const Control& control, const Selection& wh
   const auto add = [&](const Vhost& vhost, const std::string& name, const QueueRecord& record) {
     if (is_key_queue(name)) return;
     all.push_back({to_definition(vhost, name, record), record.id, record.owner, record.policy,
-                   record.in_force});
+                   *record.in_force});
   };
   const auto nothing = [](const Vhost&) {};
   walk_objects(control, which, &Vhost::queues, cursor, nothing, add);
@@ -149,7 +149,7 @@ std::vector<ListedBinding> list_bindings(const Control& control, const Selection
   std::vector<ListedBinding> all;
   const auto add_default = [&](const Vhost& vhost, const std::string& queue,
                                const QueueRecord& record) {
-    if (!record.from_arguments.delays && !is_key_queue(queue))
+    if (!record.from_arguments->delays && !is_key_queue(queue))
       all.push_back({{"", queue, false, queue}, vhost.name});
   };
   const auto nothing = [](const Vhost&) {};

@@ -92,11 +92,13 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
     record.store_id = queue.store_id;
     record.previous_arguments = queue.flags.previous_arguments;
     record.is_legacy = !queue.flags.knows_redelivery_arguments;
+    config::QueueSettings settings;
     const std::vector<std::string> left_out = config::restore_queue_arguments(
-        {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments), &record.from_arguments,
+        {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments), &settings,
         record.is_legacy);
-    record.from_arguments.paused = queue.flags.paused;
-    if (is_lost_queue(queue.definition)) record.from_arguments.ignores_expiration = true;
+    settings.paused = queue.flags.paused;
+    if (is_lost_queue(queue.definition)) settings.ignores_expiration = true;
+    record.from_arguments = std::move(settings);
     for (const std::string& refusal : left_out) {
       log_of(LogArea::kDefinitions)
           .error("an argument of a stored queue has no effect any more: {}", refusal);

@@ -51,24 +51,25 @@ QueueDeclaration durable_queue(const Vhost& vhost, const std::string& name, bool
 void replace_expiry(Control& control, Vhost& vhost, const std::string& name,
                     std::optional<std::int64_t> expiry_ms) {
   QueueRecord* record = vhost.find_queue(name);
-  if (record == nullptr || record->from_arguments.expires_ms == expiry_ms) return;
+  if (record == nullptr || record->from_arguments->expires_ms == expiry_ms) return;
   control.turn.record_undo(
-      vhost, [&control, name, before = record->from_arguments.expires_ms](Vhost& same) {
+      vhost, [&control, name, before = record->from_arguments->expires_ms](Vhost& same) {
         replace_expiry(control, same, name, before);
       });
   record->arguments = with_expiry(record->arguments, expiry_ms);
-  record->from_arguments.expires_ms = expiry_ms;
-  config::EffectiveQueue effective = control.policies.in_force(vhost, name, record->from_arguments);
+  record->from_arguments.set(&config::QueueSettings::expires_ms, expiry_ms);
+  config::EffectiveQueue effective =
+      control.policies.in_force(vhost, name, *record->from_arguments);
   record->in_force = std::move(effective.settings);
   record->policy = std::move(effective.policy);
-  control.turn.change_settings(record->id, record->in_force);
+  control.turn.change_settings(record->id, *record->in_force);
   if (record->store_id != 0) control.turn.record(put_change(vhost, name, *record));
 }
 
 // `store_id`: 0 for a new ledger.
 void put_ledger(Control& control, Vhost& vhost, const std::string& name, std::uint64_t store_id) {
   QueueRecord record;
-  record.from_arguments.ignores_expiration = true;
+  record.from_arguments.set(&config::QueueSettings::ignores_expiration, true);
   record.store_id = store_id;
   put_queue(control, vhost, durable_queue(vhost, name, /*quorum=*/false), std::move(record));
 }
@@ -189,7 +190,7 @@ void open_session(Control& control, const SessionTerms& terms, const Reply<Sessi
   if (record != nullptr && terms.refusal_if_present)
     return reply(control.loop, {terms.refusal_if_present});
   if (record != nullptr &&
-      (record->exclusive || record->from_arguments.type == config::QueueType::kStream)) {
+      (record->exclusive || record->from_arguments->type == config::QueueType::kStream)) {
     return reply(control.loop, {config::locked_error(name, vhost->name)});
   }
   // A ledger that has outlived its session would drop the messages of the next one.

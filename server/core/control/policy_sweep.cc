@@ -22,10 +22,10 @@ void apply_policies_to(Control& control, Vhost& vhost, const std::string& name,
 
 void apply_policies_to(Control& control, Vhost& vhost, const std::string& name,
                        QueueRecord& record) {
-  auto [settings, policy] = control.policies.in_force(vhost, name, record.from_arguments);
+  auto [settings, policy] = control.policies.in_force(vhost, name, *record.from_arguments);
   if (policy != record.policy) log_policy("queue", vhost, name, policy, /*fresh=*/false);
   record.policy = std::move(policy);
-  if (settings == record.in_force) return;
+  if (settings == *record.in_force) return;
   record.in_force = settings;
   control.turn.change_settings(record.id, std::move(settings));
 }

@@ -288,7 +288,7 @@ void delete_queue(Control& control, const DeleteQueue& wanted, const Reply<Queue
                         "' holds delayed messages for another queue; delete that queue instead"),
          0});
   }
-  if (queue->from_arguments.delays) {
+  if (queue->from_arguments->delays) {
     return reply(control.loop, {config::delay_queue_error(wanted.name, wanted.vhost), 0});
   }
   if (is_key_queue(wanted.name)) {

@@ -16,9 +16,9 @@ ErrorResult check_pause(const QueuePause& wanted, const QueueRecord& record) {
         std::string(wanted.paused ? "cannot pause" : "cannot resume") + " queue '" + wanted.name +
         "' in vhost '" + wanted.vhost + "': " + reason);
   };
-  if (record.in_force.type == config::QueueType::kStream)
+  if (record.in_force->type == config::QueueType::kStream)
     return refuse("it is a stream, and only classic and quorum queues can be paused");
-  if (record.in_force.delays)
+  if (record.in_force->delays)
     return refuse("it belongs to a delayed exchange; use the queues that are bound to it");
   const config::PolicyDefinition* policy = record.policy.pausing_policy();
   if (wanted.paused || policy == nullptr) return std::nullopt;
@@ -27,13 +27,13 @@ ErrorResult check_pause(const QueuePause& wanted, const QueueRecord& record) {
 
 void send_pause_state(Control& control, const Vhost& vhost, const std::string& name,
                       QueueRecord& record) {
-  record.in_force = control.policies.in_force(vhost, name, record.from_arguments).settings;
-  control.turn.change_settings(record.id, record.in_force);
+  record.in_force = control.policies.in_force(vhost, name, *record.from_arguments).settings;
+  control.turn.change_settings(record.id, *record.in_force);
 }
 
 void undo_pause(Control& control, Vhost& vhost, const QueuePause& wanted) {
   if (QueueRecord* record = vhost.find_queue(wanted.name))
-    record->from_arguments.paused = !wanted.paused;
+    record->from_arguments.set(&config::QueueSettings::paused, !wanted.paused);
   // A rollback still sends the settings of the refused iterations, so these must come after them.
   control.turn.after_roll_back([&control, wanted] {
     Vhost* same = control.vhosts.find(wanted.vhost);
@@ -64,8 +64,8 @@ void pause_queue(Control& control, const QueuePause& wanted, const Reply<ErrorRe
   if (record->deleting) return record->after_delete.push_back(again);
   if (ErrorResult error = check_pause(wanted, *record)) return reply(control.loop, error);
   const std::size_t changes_before = control.turn.change_count();
-  if (record->from_arguments.paused != wanted.paused) {
-    record->from_arguments.paused = wanted.paused;
+  if (record->from_arguments->paused != wanted.paused) {
+    record->from_arguments.set(&config::QueueSettings::paused, wanted.paused);
     send_pause_state(control, *vhost, wanted.name, *record);
     if (record->store_id != 0) control.turn.record(put_change(*vhost, wanted.name, *record));
     control.turn.record_undo(

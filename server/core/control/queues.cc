@@ -100,7 +100,7 @@ std::string arguments_of(const Vhost& vhost, const QueueDeclaration& wanted,
   if (type.empty()) type = vhost.broker_queue_type;
   // Whoever names no type is content with that of a queue that is there.
   if (current != nullptr && !type.empty()) {
-    type = name_of(current->from_arguments.type);
+    type = name_of(current->from_arguments->type);
   }
   if (wanted.server_named) return wanted.arguments;
   return config::with_default_type(wanted.arguments, type, wanted.durable, wanted.exclusive,
@@ -159,15 +159,17 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
 
 ErrorResult create_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted) {
   if (vhost.leaving) return config::no_queue_error(wanted.name, vhost.name);
-  QueueRecord record;
+  config::QueueSettings settings;
   if (auto error = config::parse_queue_arguments(
           {vhost.name, wanted.name}, protocol::FieldTable(wanted.arguments), wanted.durable,
-          wanted.exclusive, wanted.auto_delete, &record.from_arguments)) {
+          wanted.exclusive, wanted.auto_delete, &settings)) {
     return error;
   }
-  if (wanted.server_named && record.from_arguments.type != config::QueueType::kClassic) {
+  QueueRecord record;
+  record.from_arguments = std::move(settings);
+  if (wanted.server_named && record.from_arguments->type != config::QueueType::kClassic) {
     return config::precondition_error("Cannot declare a server-named queue for type " +
-                                      type_module(record.from_arguments.type));
+                                      type_module(record.from_arguments->type));
   }
   const std::int64_t queue_max = vhost.definition.limits.max_queues;
   if (queue_max >= 0 && vhost.queue_count() >= static_cast<std::uint64_t>(queue_max)) {
@@ -191,7 +193,7 @@ void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, Q
     record.store_id = control.turn.take_store_id();
   }
   config::EffectiveQueue effective =
-      control.policies.in_force(vhost, wanted.name, record.from_arguments);
+      control.policies.in_force(vhost, wanted.name, *record.from_arguments);
   record.in_force = std::move(effective.settings);
   record.policy = std::move(effective.policy);
   log_policy("queue", vhost, wanted.name, record.policy, /*fresh=*/true);
@@ -202,10 +204,10 @@ void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, Q
     control.connections.find(wanted.connection)->exclusive_queues.insert(wanted.name);
   }
   control.loop.send(record.id.loop, Task([identity, settings = record.in_force](Loop& home) {
-                      queues_of(home).add(identity, settings);
+                      queues_of(home).add(identity, *settings);
                     }));
-  if (!record.from_arguments.delays && !is_key_queue(wanted.name)) {
-    vhost.routes.put_queue(wanted.name, record.id, queue::stores_every_message(record.in_force));
+  if (!record.from_arguments->delays && !is_key_queue(wanted.name)) {
+    vhost.routes.put_queue(wanted.name, record.id, queue::stores_every_message(*record.in_force));
     emit_queue_created(control.turn, vhost, wanted.name, record);
   }
   if (record.store_id != 0) control.turn.record(put_change(vhost, wanted.name, record));
@@ -221,8 +223,8 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   if (auto* owner = control.connections.find(record.owner)) owner->exclusive_queues.erase(name);
   control.homes.release(record.id);
   ++control.churn[NodeCount::kQueueDeleted];
-  const bool is_visible = !record.from_arguments.delays && !is_key_queue(name);
-  const config::QueueType type = record.from_arguments.type;
+  const bool is_visible = !record.from_arguments->delays && !is_key_queue(name);
+  const config::QueueType type = record.from_arguments->type;
   vhost.queues.erase(name);
   control.turn.changed(vhost);
   std::vector<exchange::Binding> bindings = vhost.routes.remove_queue(name);

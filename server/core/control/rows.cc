@@ -51,7 +51,7 @@ config::QueueDefinition to_definition(const Vhost& vhost, const std::string& nam
 
 config::Change put_change(const Vhost& vhost, const std::string& name, const QueueRecord& queue) {
   return config::put_queue(to_definition(vhost, name, queue), queue.store_id, queue.origin,
-                           {.paused = queue.from_arguments.paused,
+                           {.paused = queue.from_arguments->paused,
                             .knows_redelivery_arguments = !queue.is_legacy,
                             .previous_arguments = queue.previous_arguments});
 }

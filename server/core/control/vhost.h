@@ -15,6 +15,7 @@
 #include "config/metadata/metadata_encode.h"
 #include "config/model/effective_policy.h"
 #include "exchange/route_builder.h"
+#include "server/core/control/shared_queue_settings.h"
 #include "server/core/counters/flow_counts.h"
 #include "server/runtime/loop/loop.h"
 
@@ -43,8 +44,8 @@ struct QueueRecord {
   bool auto_delete = false;
   std::string arguments;
   std::vector<std::string> previous_arguments;  // see QueueFlags
-  config::QueueSettings from_arguments;  // `paused` follows pause_queue() after the declaration
-  config::QueueSettings in_force;
+  SharedQueueSettings from_arguments;  // `paused` follows pause_queue() after the declaration
+  SharedQueueSettings in_force;
   config::EffectivePolicy policy;  // where they come from
   ConnectionId owner;
   std::uint64_t store_id = 0;  // 0: not stored

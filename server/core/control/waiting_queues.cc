@@ -21,12 +21,14 @@ QueueId put_waiting_queue(Control& control, Vhost& vhost, const std::string& tar
   wanted.name = waiting_queue_name(target);
   wanted.loop = vhost.queues.at(target).id.loop;
   wanted.durable = vhost.queues.at(target).store_id != 0;
-  QueueRecord record;
+  config::QueueSettings settings;
   // Like a delay queue, it has no routes and no policy, and clients cannot delete it.
-  record.from_arguments.delays = true;
-  record.from_arguments.ignores_expiration = true;
-  record.from_arguments.dead_letter_exchange.emplace();
-  record.from_arguments.dead_letter_routing_key = target;
+  settings.delays = true;
+  settings.ignores_expiration = true;
+  settings.dead_letter_exchange.emplace();
+  settings.dead_letter_routing_key = target;
+  QueueRecord record;
+  record.from_arguments = std::move(settings);
   record.store_id = store_id;
   put_queue(control, vhost, wanted, std::move(record));
   // It is locked like its target. It is deleted with the target, so the owner does not list it.

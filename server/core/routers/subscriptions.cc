@@ -72,7 +72,7 @@ std::optional<Refusal> Routers::ensure_recipient(Vhost& vhost, const exchange::E
                     config::refused_error("queue", name, vhost.name, request.user).text};
   if (const auto at = vhost.queues.find(name); at != vhost.queues.end()) {
     const QueueRecord& queue = at->second;
-    if (queue.from_arguments.delays || is_key_queue(name) || readers_.contains(queue.id))
+    if (queue.from_arguments->delays || is_key_queue(name) || readers_.contains(queue.id))
       return forbidden;
     if (!queue.exclusive) return std::nullopt;
     const auto* owner = control_.connections.find(queue.owner);

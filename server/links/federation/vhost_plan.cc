@@ -8,7 +8,7 @@ namespace leveret::server {
 namespace {
 
 bool may_be_federated(const QueueRecord& queue) {
-  return !queue.exclusive && queue.in_force.type != config::QueueType::kStream &&
+  return !queue.exclusive && queue.in_force->type != config::QueueType::kStream &&
          !protocol::FieldTable(queue.arguments).find("x-internal-purpose");
 }
 

@@ -88,7 +88,7 @@ void ShovelSource::ask_queue_type(const std::string& vhost) {
                                           waker = context_.waker](Loop& loop) {
     Vhost* found = loop.part<Control>().vhosts.find(vhost);
     const QueueRecord* queue = found == nullptr ? nullptr : found->find_queue(name);
-    const bool is_plain = queue != nullptr && queue->in_force.type != config::QueueType::kStream;
+    const bool is_plain = queue != nullptr && queue->in_force->type != config::QueueType::kStream;
     *type = is_plain ? QueueType::kPlain : QueueType::kMaybeStream;
     waker.wake();
   });

@@ -151,7 +151,7 @@ void add_skipped_classic_queue(std::vector<Finding>& all, const BrokerContext& n
           return;
         }
         // A broad pattern also matches reply queues, for which nobody wants retries.
-        if (queue.in_force.type == config::QueueType::kClassic && !queue.exclusive &&
+        if (queue.in_force->type == config::QueueType::kClassic && !queue.exclusive &&
             !is_key_queue(name))
           candidates.emplace_back(name, skipped_policy_key(policy, queue));
       }

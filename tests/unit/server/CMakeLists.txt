@@ -17,7 +17,7 @@ test_batch(runtime/options/options ha/network/tunnel runtime/process/cgroup runt
 test_batch(runtime/process/log_sink core/queues/queue_names core/queues/under_way core/rate_limits/token_bucket
            ha/replication/database_on_disk ha/replication/entry_log ha/replication/manifest ha/replication/operation
            ha/replication/replica ha/replication/warm_standby roles/node_lifecycle core/control/control
-           core/control/queue_homes core/control/turn core/control/vhosts)
+           core/control/queue_homes core/control/shared_queue_settings core/control/turn core/control/vhosts)
 test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tools/ctl/terminal tools/ctl/views)
 test_batch(links/transfer/maker links/transfer/outbox links/shovels/position links/transfer/properties
            management/api/endpoints management/api/lists management/api/message_filter
