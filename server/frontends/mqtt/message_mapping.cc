@@ -5,6 +5,7 @@
 
 #include "config/model/arguments.h"
 #include "protocol/base/words.h"
+#include "protocol/big_endian.h"
 #include "protocol/limits.h"
 #include "protocol/mqtt/decoder.h"
 #include "protocol/mqtt/encoder.h"
@@ -40,6 +41,25 @@ constexpr std::string_view kUserPropertiesHeader = "x-mqtt-user-properties";
 // Encoded properties that have nothing but a delivery mode.
 constexpr std::string_view kOnlyTransient("\x10\x00\x01", 3);
 constexpr std::string_view kOnlyPersistent("\x10\x00\x02", 3);
+
+// Returns `plain`, one of the two above, with the topic header added. Every Sparkplug message needs
+// this, and the general encoder would allocate several times for each.
+std::string_view with_topic_header(std::string_view plain, std::string_view topic,
+                                   std::string* scratch) {
+  constexpr std::uint16_t kHeadersAndDeliveryMode = 0x3000;
+  // The name after its size, the type, and the value after its size.
+  const std::size_t table_bytes = 1 + wire::kTopicHeader.size() + 1 + 4 + topic.size();
+  scratch->resize(plain.size() + 4 + table_bytes);
+  char* at = protocol::store_u16(scratch->data(), kHeadersAndDeliveryMode);
+  at = protocol::store_u32(at, static_cast<std::uint32_t>(table_bytes));
+  *at++ = static_cast<char>(wire::kTopicHeader.size());
+  at = std::ranges::copy(wire::kTopicHeader, at).out;
+  *at++ = 'S';
+  at = protocol::store_u32(at, static_cast<std::uint32_t>(topic.size()));
+  std::ranges::copy(topic, at);
+  scratch->back() = plain.back();
+  return *scratch;
+}
 
 bool is_plain(std::string_view properties) {
   return properties == kOnlyTransient || properties == kOnlyPersistent;
@@ -173,9 +193,11 @@ std::string_view to_amqp_properties(const wire::Publish& publish, TopicStyle sty
                                     const Provenance& provenance, std::string* scratch) {
   const bool with_topic =
       style.carries_topics() && (provenance.meets_dotted_filter || style.may_change(publish.topic));
-  if (!with_topic && publish.properties.empty() && publish.qos < 2 && !publish.retain &&
-      provenance.origin.empty())
-    return publish.qos == 0 ? kOnlyTransient : kOnlyPersistent;
+  if (publish.properties.empty() && publish.qos < 2 && !publish.retain &&
+      provenance.origin.empty()) {
+    const std::string_view plain = publish.qos == 0 ? kOnlyTransient : kOnlyPersistent;
+    return with_topic ? with_topic_header(plain, publish.topic, scratch) : plain;
+  }
   protocol::BasicProperties properties;
   properties.delivery_mode = publish.qos == 0 ? 1 : 2;
   FieldTableBuilder headers;

@@ -104,6 +104,15 @@ def test_topics_with_the_same_key_do_not_share_a_cached_route(start):
     assert sender.publish("s/a.b") == UNROUTED
 
 
+def test_amqp_clients_see_the_topic_header_and_the_delivery_mode(start, connect):
+    daemon, client = start()
+    channel, sender = connect(daemon.address).channel(), client()
+    channel.bind(channel.queue("amqp"), "amq.topic", "#")
+    for qos, topic in ((0, "a." + "b" * 253), (1, "a.b")):
+        sender.publish(topic, qos=qos)
+        assert channel.get_soon("amqp").properties == {"headers": {"x-mqtt-topic": topic}, "delivery_mode": qos + 1}
+
+
 def test_retained_messages_and_wills_keep_their_dots(start):
     _, client = start()
     for topic in ("s/a.b", "s/a/b"):
