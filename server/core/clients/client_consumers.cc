@@ -76,7 +76,9 @@ void ClientConsumers::start(const ReadableQueue& queue, std::unique_ptr<ClientCo
   added.queue_name = queue.name();
   added.terms.priority = arguments.priority;
   added.own_ack_timeout_ms = arguments.timeout_ms;
-  added.client = std::make_shared<TracedClient>(connection_.client().traced_as(channel_.value));
+  TracedClient traced = connection_.client().traced_as(channel_.value);
+  traced.connection.shrink_to_fit();
+  added.client = std::make_shared<TracedClient>(std::move(traced));
   if (!by_key_.empty()) by_tag_.emplace(added.tag, &added);
   by_key_.emplace(added.key, std::move(consumer));
   attach(queue, added, global_prefetch, std::move(then));

@@ -46,15 +46,18 @@ class QueueStatistics {
   // *totals.
   // REQUIRES: state->depth is set.
   void report(QueueState* state, Counts* totals) {
-    if (unreported_ != Counts() || reported_[Count::kReady] != state->depth.ready ||
-        reported_[Count::kUnacked] != state->depth.unacked) {
-      reported_ += unreported_;
+    Counts& counts = state->counts;
+    counts = reported_ ? *reported_ : Counts();
+    if (unreported_ != Counts() || counts[Count::kReady] != state->depth.ready ||
+        counts[Count::kUnacked] != state->depth.unacked) {
+      counts += unreported_;
       *totals += std::exchange(unreported_, {});
-      reported_[Count::kReady] = state->depth.ready;
-      reported_[Count::kUnacked] = state->depth.unacked;
+      counts[Count::kReady] = state->depth.ready;
+      counts[Count::kUnacked] = state->depth.unacked;
+      if (!reported_) reported_ = std::make_unique<Counts>();
+      *reported_ = counts;
       has_changed_ = true;
     }
-    state->counts = reported_;
     state->persistent = static_cast<std::uint64_t>(
         std::clamp<std::int64_t>(persistent_, 0, kDepth.of(state->counts)));
     if (losses_) state->losses = std::make_shared<QueueLosses>(*losses_);
@@ -68,7 +71,7 @@ class QueueStatistics {
 
  private:
   Counts unreported_;
-  Counts reported_;
+  std::unique_ptr<Counts> reported_;     // null while all are zero
   std::unique_ptr<QueueLosses> losses_;  // null until the first loss
   std::int64_t persistent_ = 0;
   MonotonicMs delivered_at_ = 0;
