@@ -6,11 +6,12 @@
 #include <vector>
 
 #include "server/core/clients/connection.h"
+#include "server/core/control/mqtt_session_listener.h"
 #include "server/core/control/mqtt_sessions.h"
 #include "server/core/queues/mqtt_names.h"
 
 // What the client layer offers for MQTT sessions, together with the requests and the names of the
-// last two headers. Everything here is used on the connection's loop.
+// last three headers. Everything here is used on the connection's loop.
 namespace leveret::server::mqtt {
 
 // These two answer as the operations of ClientContext do. The caller checks the permissions.

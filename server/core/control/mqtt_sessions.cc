@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "config/model/refusals.h"
+#include "exchange/types/delayed.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
+#include "server/core/control/mqtt_session_listener.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
@@ -176,6 +178,15 @@ void review_later(Control& control, const Vhost& vhost, const std::string& name)
   });
 }
 
+void report_session_deleted(Control& control, const std::string& vhost,
+                            const std::string& client_id) {
+  control.turn.when_installed([vhost, client_id](Loop& last) {
+    last.send(home_of_client(client_id, last.loops().count()), Task([vhost, client_id](Loop& home) {
+                home.part<SessionListener>().on_deleted(vhost, client_id);
+              }));
+  });
+}
+
 }  // namespace
 
 void open_session(Control& control, const SessionTerms& terms, const Reply<SessionQueues>& reply) {
@@ -264,6 +275,7 @@ void change_session(Control& control, const SessionChange& change,
 void note_gone(Control& control, const Vhost& vhost, const std::string& name) {
   const std::optional<std::string_view> client_id = client_of_session(name);
   if (!client_id && !name.starts_with(kGroupPrefix)) return;
+  if (client_id) report_session_deleted(control, vhost.name, std::string(*client_id));
   const std::string dependent = client_id ? ledger_name(*client_id) : name;
   if (vhost.queues.contains(dependent)) review_later(control, vhost, dependent);
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "server/core/clients/mqtt_session.h"
+
 namespace leveret::server::mqtt {
 
 ConnectionId ClientIds::claim(const Key& key, ConnectionId connection) {
@@ -16,10 +18,15 @@ void ClientIds::release(const Key& key, ConnectionId connection) {
   if (at != connections_.end() && at->second == connection) connections_.erase(at);
 }
 
-bool ClientIds::decide_will(const Key& key, bool session_resumed) {
+bool ClientIds::decide_will(const Key& key, const std::string& user, bool session_resumed) {
   loop_.assert_home();
-  if (const auto delayed = wills_.find(key); delayed != wills_.end())
-    end_delay(key, !session_resumed && loop_.now() >= delayed->second.grace_until);
+  if (const auto at = wills_.find(key); at != wills_.end()) {
+    const DelayedWill& delayed = at->second;
+    const bool has_returned =
+        user == delayed.stored.owner.identity.name && loop_.now() < delayed.grace_until;
+    const bool is_cancelled = session_resumed && delayed.stored.will.delay_s > 0;
+    end_delay(key, !has_returned && !is_cancelled);
+  }
   if (const auto due = due_wills_.find(key); due != due_wills_.end()) due->second->publish_now();
   return !due_wills_.contains(key);
 }
@@ -47,6 +54,18 @@ void ClientIds::restore_will(StoredWill stored) {
   loop_.assert_home();
   const MonotonicMs grace_ms = stored.due_at_ms == 0 ? will_grace_ms() : 0;
   begin_delay(std::move(stored), grace_ms);
+}
+
+void ClientIds::review_delay(const Key& key) {
+  loop_.assert_home();
+  const auto at = wills_.find(key);
+  if (at == wills_.end() || at->second.stored.will.delay_s == 0) return;
+  DelayedWill& delayed = at->second;
+  const auto vhost = delayed.vhost.lock();
+  if (vhost && vhost->routes->find_queue(session_queue_name(key.second))) return;
+  delayed.stored.will.delay_s = 0;
+  loop_.cancel_timer(delayed.timer);
+  delayed.timer = end_delay_at(key, std::max(loop_.now(), delayed.grace_until));
 }
 
 void ClientIds::note_publishing(const Key& key, ConnectionId publisher) {
@@ -81,11 +100,16 @@ void ClientIds::begin_delay(StoredWill stored, MonotonicMs grace_ms) {
   const Key key{stored.owner.vhost, stored.owner.client_id};
   // The first loop iteration restores the queues, and may have taken long.
   const MonotonicMs now = loop_.clock().now_ms();
-  const TimerId timer = loop_.call_at(now + std::max(delay_ms, grace_ms), [this, key](Loop& loop) {
-    if (!loop.loops().stopping()) end_delay(key, /*publishes=*/true);
-  });
+  const TimerId timer = end_delay_at(key, now + std::max(delay_ms, grace_ms));
   wills_.emplace(key, DelayedWill{std::move(stored), routes_of(loop_).find(key.first),
                                   grace_ms == 0 ? 0 : now + grace_ms, timer});
+  review_delay(key);
+}
+
+TimerId ClientIds::end_delay_at(const Key& key, MonotonicMs time) {
+  return loop_.call_at(time, [this, key](Loop& loop) {
+    if (!loop.loops().stopping()) end_delay(key, /*publishes=*/true);
+  });
 }
 
 void ClientIds::end_delay(const Key& key, bool publishes) {
@@ -102,11 +126,15 @@ void ClientIds::publish_will(StoredWill stored) {
   // A waiting will takes more memory than a message, and cannot be paged out.
   constexpr std::size_t kWaitingMax = 1000;
   const Key key{stored.owner.vhost, stored.owner.client_id};
-  const auto publisher =
-      std::make_shared<WillPublisher>(loop_, std::move(stored.owner), std::move(stored.will));
+  const auto publisher = std::make_shared<WillPublisher>(loop_, stored.owner, stored.will);
   due_wills_[key] = publisher.get();
   connections_of(loop_).accept(publisher);
   if (due_wills_.size() > kWaitingMax) publisher->publish_now();
+  if (!due_wills_.contains(key)) return;
+  // The will has to wait. After a crash, the client's return must not cancel it.
+  stored.will.delay_s = 0;
+  stored.due_at_ms = loop_.wall_ms();
+  store_.save(stored);
 }
 
 }  // namespace leveret::server::mqtt

@@ -26,10 +26,11 @@ class ClientIds {
   // Does nothing if another connection has claimed the id since.
   void release(const Key& key, ConnectionId connection);
 
-  // The client has connected again. Its earlier will is dropped within mqtt.will_grace, or if it is
-  // delayed and the session goes on. Any other is published now, so that it cannot follow the
-  // messages of the new connection. False: that takes a moment, and the call must be repeated.
-  bool decide_will(const Key& key, bool session_resumed);
+  // `user` has connected with this id. The earlier will is dropped if its own user returns within
+  // mqtt.will_grace, or if it is delayed and the session goes on. Any other is published now, so
+  // that it cannot follow the messages of the new connection. False: that takes a moment, and the
+  // call must be repeated.
+  bool decide_will(const Key& key, const std::string& user, bool session_resumed);
   // These two are for a connected client, after decide_will().
   void store_will(const StoredWill& stored, WillStore::Written then);
   void discard_will(const Key& key, WillStore::Written then);
@@ -37,6 +38,8 @@ class ClientIds {
   void leave_will(StoredWill stored, bool is_interrupted);
   // For a will that the previous broker has left.
   void restore_will(StoredWill stored);
+  // Ends the will's delay if its session no longer exists. The grace time still applies.
+  void review_delay(const Key& key);
 
   // These two are called by each WillPublisher, in this order.
   void note_publishing(const Key& key, ConnectionId publisher);
@@ -52,6 +55,7 @@ class ClientIds {
 
   MonotonicMs will_grace_ms() const;
   void begin_delay(StoredWill stored, MonotonicMs grace_ms);
+  TimerId end_delay_at(const Key& key, MonotonicMs time);
   void end_delay(const Key& key, bool publishes);
   void publish_will(StoredWill stored);
 

@@ -249,7 +249,8 @@ void ConnectSteps::replace_will() {
   Loop& loop = connection_.loop();
   auto& ids = loop.part<ClientIds>();
   constexpr MonotonicMs kPollMs = 2;
-  if (!ids.decide_will({terms_.vhost, terms_.client_id}, session_present_))
+  if (!ids.decide_will({terms_.vhost, terms_.client_id}, connection_.client().user(),
+                       session_present_))
     return connection_.pause_for(kPollMs, [this] { replace_will(); });
   const auto& will = packet_.will;
   if (!will) return await_ledger();

@@ -16,7 +16,11 @@
 namespace leveret::server {
 
 void add_mqtt_part(Loop& loop, bool is_clustered) {
-  loop.add_part<mqtt::ClientIds>(loop, is_clustered);
+  auto& ids = loop.add_part<mqtt::ClientIds>(loop, is_clustered);
+  loop.add_part<mqtt::SessionListener>().on_deleted = [&ids](const std::string& vhost,
+                                                             const std::string& client_id) {
+    ids.review_delay({vhost, client_id});
+  };
 }
 
 void restore_mqtt_wills(Loop& control) {

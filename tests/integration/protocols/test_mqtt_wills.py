@@ -2,11 +2,12 @@
 import pytest
 from all_protocols import configuration, start_node  # noqa: F401
 from auth_mocks import serve
-from management import EVERYTHING
+from management import EVERYTHING, Api
 from mqtt_wire import DISCONNECT, PINGRESP, PUBACK
 
 # ruff: noqa: F811
 
+WITH_WILL = b"\4"  # a reason code of DISCONNECT
 NO_GRACE = {"will_grace": 0}
 FULL_DISK = {"disk_free_limit": "4000000TiB"}
 
@@ -65,6 +66,45 @@ def test_only_the_wills_of_clients_that_stay_away_are_published(start_node):
     restart(node, kill=False, mqtt={"will_grace": "1ms"})
     node.mqtt().subscribe("away").receive()
     restart(node, kill=False, mqtt=NO_GRACE)
+    assert topics_until_return(node, "returns", "away") == ["away"]
+
+
+@pytest.mark.parametrize("keep", [True, False])
+def test_another_user_does_not_cancel_a_stored_will(start_node, keep):
+    node = start_node()
+    watch(node)
+    node.api("PUT", "users/other", {"password": "guest", "tags": ""})
+    node.api("PUT", "permissions/%2F/other", EVERYTHING)
+    node.mqtt("device", keep=keep, will=("will", {}))
+    restart(node, mqtt={"will_grace": "1h"})
+    node.mqtt("device", "other", keep=keep).disconnect()
+    assert topics_until_return(node, "device") == ["will"]
+
+
+def test_a_will_that_waits_for_an_alarm_gets_no_grace(start_node):
+    node = start_node(limits=FULL_DISK, loops=1)
+    watch(node)
+    device = node.mqtt("device", will=("will", {}))
+    device.send(DISCONNECT, WITH_WILL)
+    device.expect_end()
+    # Wills are written in order, and the end of this connection waits for the disk.
+    node.mqtt("later", will=("later", {})).disconnect()
+    restart(node, mqtt={"will_grace": "1h"})
+    assert topics_until_return(node, "device") == ["will"]
+
+
+def test_deleting_a_session_ends_the_delay_of_its_will_but_not_the_grace(start_node):
+    node = start_node()
+    watch(node)
+    node.mqtt("returns", keep=True, will=("returns", {"will_delay": 600}))
+    restart(node, mqtt={"will_grace": "1h"})
+    observer = node.mqtt().subscribe("away")
+    away = node.mqtt("away", keep=True, will=("away", {"will_delay": 600}))
+    away.send(DISCONNECT, WITH_WILL)
+    away.expect_end()
+    for name in ("returns", "away"):
+        Api(node.daemon)("DELETE", f"queues/%2F/mqtt-subscription-{name}qos1")
+    observer.receive()
     assert topics_until_return(node, "returns", "away") == ["away"]
 
 
