@@ -128,7 +128,8 @@ void ConnectSteps::open_vhost() {
 
 void ConnectSteps::drop_sys_will() {
   if (!packet_.will || !is_sys_topic(packet_.will->topic)) return;
-  if (!is_bridge_state(packet_.will->topic)) {
+  connection_.agreed_.has_bridge_will = is_bridge_state(packet_.will->topic);
+  if (!connection_.agreed_.has_bridge_will) {
     log_of(LogArea::kAuth)
         .warn("connection {} (MQTT client '{}'): the will is dropped: {}", connection_.name(),
               connection_.client_id(), kSysRefusalText);

@@ -19,6 +19,12 @@ const char* failure_text(Reason reason) {
              : "a retained message exceeds a limit, or a message cannot be stored";
 }
 
+void log_first_drop(const MqttConnection& connection, LogArea area, std::string_view why) {
+  log_of(area).warn(
+      "connection {} (MQTT client '{}'): a message is dropped, and further ones are not logged: {}",
+      connection.name(), connection.client_id(), why);
+}
+
 }  // namespace
 
 Reason reason_for(const protocol::AmqpError& error) {
@@ -37,7 +43,10 @@ Inbound::Inbound(MqttConnection& connection)
       incoming_(connection, connection.channel().counts(), connection.publisher_terms()) {}
 
 bool Inbound::on_publish(wire::Publish publish) {
-  if (!resolve_alias(&publish) || must_wait(publish)) return false;
+  if (!resolve_alias(&publish)) return false;
+  if (publish.topic.size() > protocol::kShortStringMax) [[unlikely]]
+    return refuse_long_topic(publish);
+  if (must_wait(publish)) return false;
   if (is_sys_topic(publish.topic)) [[unlikely]] {
     drop_sys_message(publish);
     return true;
@@ -93,12 +102,6 @@ bool Inbound::on_publish(wire::Publish publish) {
 }
 
 bool Inbound::resolve_alias(wire::Publish* publish) {
-  if (publish->topic.size() > protocol::kShortStringMax) {
-    connection_.fail(
-        Reason::kTopicNameInvalid,
-        fmt::format("a topic of {} bytes exceeds the limit of 255 bytes", publish->topic.size()));
-    return false;
-  }
   if (publish->alias == 0) return true;
   if (publish->alias > connection_.options().topic_alias_max) {
     connection_.fail(Reason::kTopicAliasInvalid, "a topic alias exceeds mqtt.topic_alias_max");
@@ -106,7 +109,8 @@ bool Inbound::resolve_alias(wire::Publish* publish) {
   }
   if (aliases_.size() < publish->alias) aliases_.resize(publish->alias);
   std::string& topic = aliases_[publish->alias - 1U];
-  if (!publish->topic.empty()) topic = publish->topic;
+  // One byte beyond the limit is enough to refuse each later use of the alias.
+  if (!publish->topic.empty()) topic = publish->topic.substr(0, protocol::kShortStringMax + 1);
   publish->topic = topic;
   if (topic.empty()) connection_.fail(Reason::kProtocolError, "a topic alias has not been set");
   return !topic.empty();
@@ -153,13 +157,8 @@ void Inbound::refuse(const wire::Publish& publish, const protocol::AmqpError& er
   const bool is_denied = reason == Reason::kNotAuthorized;
   if (is_denied ? connection_.options().disconnect_on_unauthorized : !can_report_invalid)
     return connection_.fail(reason, error.text);
-  if (!std::exchange(has_logged_refusal_, true)) {
-    log_of(is_denied ? LogArea::kAuth : LogArea::kConnection)
-        .warn(
-            "connection {} (MQTT client '{}'): a message is dropped, and further ones are not "
-            "logged: {}",
-            connection_.name(), connection_.client_id(), error.text);
-  }
+  if (!std::exchange(has_logged_refusal_, true))
+    log_first_drop(connection_, is_denied ? LogArea::kAuth : LogArea::kConnection, error.text);
   if (publish.qos == 0 || connection_.agreed().version != wire::Version::k5)
     incoming_.count_lost("the MQTT client may not publish to the topic");
   if (publish.qos == 0) return;
@@ -167,16 +166,36 @@ void Inbound::refuse(const wire::Publish& publish, const protocol::AmqpError& er
   acks_.add({type, {publish.id, reason}}, /*outcomes=*/0);
 }
 
+// A bridge is not disconnected, because it would repeat the message and never get to the next one.
+bool Inbound::refuse_long_topic(const wire::Publish& publish) {
+  const Agreement& agreed = connection_.agreed();
+  const bool can_report = publish.qos > 0 && agreed.version == wire::Version::k5;
+  if (can_report && holds_for_acks()) return false;
+  incoming_.begin(connection_.options().exchange, "", false);
+  incoming_.charge(publish.payload.size());
+  // A reason code does not reach the publisher behind a bridge, so the loss is always counted.
+  incoming_.count_lost("an MQTT topic was longer than 255 bytes");
+  const auto text = [&publish] {
+    return fmt::format("the topic '{:.60}...' exceeds the limit of 255 bytes", publish.topic);
+  };
+  if (!can_report && !agreed.is_bridge && !agreed.has_bridge_will) {
+    connection_.fail(Reason::kTopicNameInvalid, text());
+    return true;
+  }
+  if (!std::exchange(has_logged_refusal_, true))
+    log_first_drop(connection_, LogArea::kConnection, text());
+  // Before MQTT 5, any acknowledgement means success.
+  if (!can_report) return true;
+  const auto type = publish.qos == 1 ? wire::PacketType::kPuback : wire::PacketType::kPubrec;
+  acks_.add({type, {publish.id, Reason::kTopicNameInvalid}}, /*outcomes=*/0);
+  return true;
+}
+
 // The connection stays open whatever the user's permissions are, because bridges publish here.
 void Inbound::drop_sys_message(const wire::Publish& publish) {
   const bool is_expected = is_bridge_state(publish.topic);
-  if (!is_expected && !std::exchange(has_logged_refusal_, true)) {
-    log_of(LogArea::kAuth)
-        .warn(
-            "connection {} (MQTT client '{}'): a message is dropped, and further ones are not "
-            "logged: {}",
-            connection_.name(), connection_.client_id(), kSysRefusalText);
-  }
+  if (!is_expected && !std::exchange(has_logged_refusal_, true))
+    log_first_drop(connection_, LogArea::kAuth, kSysRefusalText);
   incoming_.charge(publish.payload.size());
   if (publish.qos == 0) return;
   const auto type = publish.qos == 1 ? wire::PacketType::kPuback : wire::PacketType::kPubrec;

@@ -64,6 +64,8 @@ class Inbound {
   bool holds_for_acks();
   bool holds_for_retained(std::string_view topic);
   void refuse(const wire::Publish& publish, const protocol::AmqpError& error);
+  // Returns what on_publish() returns.
+  bool refuse_long_topic(const wire::Publish& publish);
   void drop_sys_message(const wire::Publish& publish);
   // `number`: the entry in acks_, or 0.
   void retain(const wire::Publish& publish, const queue::MessageRef& message, std::uint64_t number);

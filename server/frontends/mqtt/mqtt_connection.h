@@ -29,8 +29,9 @@ struct Will;
 struct Agreement {
   wire::Version version = wire::Version::k311;
   TopicStyle style;
-  bool is_stored = false;  // the session is durable, even if expiry_s is 0
-  bool is_bridge = false;  // see wire::Connect
+  bool is_stored = false;        // the session is durable, even if expiry_s is 0
+  bool is_bridge = false;        // see wire::Connect
+  bool has_bridge_will = false;  // the only sign of a bridge that uses MQTT 5
   bool clean_start = false;
   std::uint16_t keep_alive_s = 0;
   std::uint16_t send_quota = 0;   // unfinished deliveries

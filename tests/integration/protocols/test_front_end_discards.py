@@ -49,6 +49,30 @@ def test_a_denied_mqtt_publish_and_a_denied_will(start_node):
     await_discarded(node, "amq.topic", undeliverable=2)
 
 
+def test_a_topic_that_is_too_long_does_not_stop_a_bridge(start_node):
+    node = start_node()
+    reader, topic = node.mqtt().subscribe("#"), "t" * 256
+    state = ("$SYS/broker/connection/b/state", {})
+    for bridge in (node.mqtt("flag", version=0x84), node.mqtt("will", version=4, will=state)):
+        for qos in range(3):
+            bridge.send_publish(topic, qos=qos, retain=True)
+        # This fails if an earlier message is acknowledged.
+        bridge.publish("next")
+        assert reader.receive().topic == "next"
+    bridge = node.mqtt(will=state)
+    bridge.publish("first", alias=1)
+    assert [bridge.publish(topic, qos=qos, alias=1) for qos in range(3)] == [0, 0x90, 0x90]
+    assert bridge.publish("", alias=1) == 0x90
+    bridge.publish("next")
+    assert [reader.receive().topic for _ in range(2)] == ["first", "next"]
+    assert node.mqtt().publish(topic) == 0x90
+    device = node.mqtt(version=4)
+    device.send_publish(topic)
+    device.expect_end()
+    await_discarded(node, "amq.topic", undeliverable=12)
+    eventually(lambda: "longer than 255 bytes" in str(node.api("GET", "attention")))
+
+
 def test_direct_replies_to_a_client_that_has_left(start_node):
     node = start_node()
     requester = node.amqp()
