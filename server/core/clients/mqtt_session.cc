@@ -5,6 +5,7 @@
 
 #include "queue/store/open_record.h"
 #include "server/core/clients/questions.h"
+#include "server/core/control/queue_deletion.h"
 #include "server/core/durability/turn_journal.h"
 
 namespace leveret::server::mqtt {
@@ -32,6 +33,12 @@ void set_session_expiry(const Connection& connection, std::uint32_t expiry_s) {
       .vhost = client.vhost_name(), .client_id = client.client_id(), .expiry_s = expiry_s};
   send_to_control(connection.loop(), [terms](Control& control) {
     set_session_expiry(control, terms, [](Loop&, Done) {});
+  });
+}
+
+void unregister_connection(const Connection& connection) {
+  send_to_control(connection.loop(), [id = connection.id()](Control& control) {
+    close_connection(control, id, [](Loop&, Done) {});
   });
 }
 

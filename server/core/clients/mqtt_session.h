@@ -20,6 +20,8 @@ void open_session(Connection& connection, const SessionTerms& terms, Callback<Se
 void change_session(Connection& connection, SessionChange change, Callback<SessionQueues> then);
 // With 0, the stored session is deleted.
 void set_session_expiry(const Connection& connection, std::uint32_t expiry_s);
+// Deletes the connection's exclusive queue, and frees its place in the connection limits.
+void unregister_connection(const Connection& connection);
 // Runs then() when all that this loop has changed so far is durable. It never runs if the store
 // fails or the connection ends first.
 void when_session_stored(const Connection& connection, std::function<void()> then);

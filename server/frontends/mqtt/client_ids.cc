@@ -16,6 +16,21 @@ void ClientIds::release(const Key& key, ConnectionId connection) {
   loop_.assert_home();
   const auto at = connections_.find(key);
   if (at != connections_.end() && at->second == connection) connections_.erase(at);
+  const auto draining = draining_.find(key);
+  if (draining == draining_.end()) return;
+  std::erase(draining->second, connection);
+  if (draining->second.empty()) draining_.erase(draining);
+}
+
+void ClientIds::add_draining(const Key& key, ConnectionId connection) {
+  loop_.assert_home();
+  draining_[key].push_back(connection);
+}
+
+bool ClientIds::is_behind_draining(const Key& key, ConnectionId connection) const {
+  loop_.assert_home();
+  const auto at = draining_.find(key);
+  return at != draining_.end() && at->second.front() != connection;
 }
 
 bool ClientIds::decide_will(const Key& key, const std::string& user, bool session_resumed) {

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/frontends/mqtt/will.h"
 #include "server/frontends/mqtt/will_store.h"
@@ -23,8 +24,12 @@ class ClientIds {
 
   // Returns the connection that had the id before, or 0. The caller closes it.
   ConnectionId claim(const Key& key, ConnectionId connection);
-  // Does nothing if another connection has claimed the id since.
+  // The connection has ended. Another one that has claimed the id since then keeps it.
   void release(const Key& key, ConnectionId connection);
+  // The connection has lost the id, and publishes its waiting messages until release().
+  void add_draining(const Key& key, ConnectionId connection);
+  // Whether an earlier connection with this id still has messages to publish.
+  bool is_behind_draining(const Key& key, ConnectionId connection) const;
 
   // `user` has connected with this id. The earlier will is dropped if its own user returns within
   // mqtt.will_grace, or if it is delayed and the session goes on. Any other is published now, so
@@ -63,6 +68,7 @@ class ClientIds {
   const bool is_clustered_;
   WillStore store_{loop_};
   std::map<Key, ConnectionId> connections_;
+  std::map<Key, std::vector<ConnectionId>> draining_;  // oldest first, and never empty
   std::map<Key, DelayedWill> wills_;
   std::map<Key, WillPublisher*> due_wills_;  // owned by LoopConnections
   // The publishers whose message is not durable yet, and whose will is still the stored one.

@@ -207,13 +207,13 @@ void ConnectSteps::take_over() {
 void ConnectSteps::await_predecessor(int polls_left) {
   constexpr MonotonicMs kPollMs = 5;
   auto* other = connections_of(connection_.loop()).find_as<MqttConnection>(predecessor_);
-  if (other != nullptr && other->has_hung_up()) {
-    if (polls_left > 0 && !other->client().throttle().is_blocked())
-      return connection_.pause_for(kPollMs,
-                                   [this, polls_left] { await_predecessor(polls_left - 1); });
-    other->waiting_input().look_at_rest();
-  }
+  if (other != nullptr && other->has_hung_up() && polls_left > 0 &&
+      !other->client().throttle().is_blocked())
+    return connection_.pause_for(kPollMs,
+                                 [this, polls_left] { await_predecessor(polls_left - 1); });
   end_predecessor();
+  connection_.is_in_takeover_ = connection_.loop().part<ClientIds>().is_behind_draining(
+      {terms_.vhost, terms_.client_id}, connection_.id());
   open_stored_session();
 }
 
@@ -222,7 +222,7 @@ void ConnectSteps::end_predecessor() {
   // of this connection.
   const ConnectionId id = std::exchange(predecessor_, {});
   if (auto* other = connections_of(connection_.loop()).find_as<MqttConnection>(id))
-    other->fail(Reason::kSessionTakenOver, "another connection has taken over the client id");
+    other->yield_client_id();
 }
 
 void ConnectSteps::open_stored_session() {

@@ -22,7 +22,7 @@ class ConnectSteps {
   void start();
   // After the move to the loop of the client id. Does nothing at other times.
   void go_on_at_home();
-  // Closes the connection that had the client id before, if it is still there.
+  // Takes the session from the connection that had the client id before, if it is still there.
   void end_predecessor();
 
  private:

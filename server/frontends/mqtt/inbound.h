@@ -30,10 +30,14 @@ class Inbound {
   // connection's input is held until then. on_publish() may throw PermissionUnknown.
   bool on_publish(wire::Publish publish);
   bool on_pubrel(std::uint16_t id);
+  // Takes only the topic alias, which later messages may use. False: the connection has ended.
+  bool skip(wire::Publish publish) { return resolve_alias(&publish); }
   // A QoS 2 message of an earlier connection awaits its PUBREL.
   void restore(const Ledger::Restored& from) {
     unreleased_[from.packet_id] = {from.marker, true, from.must_retain};
   }
+  // The ledger now belongs to another connection. No QoS 2 packet may follow.
+  void leave_session() { unreleased_.clear(); }
 
   // One outcome of the publish with this number has come. The first failure is reported.
   void settle(std::uint64_t number, Reason reason);

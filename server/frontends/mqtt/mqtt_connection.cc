@@ -143,7 +143,12 @@ bool MqttConnection::handle_packet(const wire::Frame& frame) {
   const wire::Version version = agreed_.version;
   if (frame.type == kPublish) {
     wire::Publish publish;
-    return accepts(wire::decode_publish(frame, version, &publish)) && inbound().on_publish(publish);
+    if (!accepts(wire::decode_publish(frame, version, &publish))) return false;
+    return is_in_takeover_ ? publish_after_takeover(publish) : inbound().on_publish(publish);
+  }
+  if (stage_ == Stage::kDraining) [[unlikely]] {
+    frame.type == kDisconnect ? end("closed by the client") : skip_request();
+    return true;
   }
   if (frame.type >= kPuback && frame.type <= kPubcomp) {
     wire::Ack ack;
@@ -170,6 +175,30 @@ bool MqttConnection::handle_packet(const wire::Frame& frame) {
          fmt::format("a packet of type {} is not allowed here", static_cast<int>(frame.type)));
   }
   return true;
+}
+
+bool MqttConnection::publish_after_takeover(const wire::Publish& publish) {
+  if (loop().part<ClientIds>().is_behind_draining({client().vhost_name(), client_id()}, id())) {
+    constexpr MonotonicMs kPollMs = 5;
+    // The packet has to pass the throttle again, because another alarm may begin.
+    client().throttle().end_packet();
+    pause_for(kPollMs, [] {});
+    return false;
+  }
+  is_in_takeover_ = stage_ == Stage::kDraining;
+  if (!is_in_takeover_ || publish.qos < 2) return inbound().on_publish(publish);
+  // The client repeats a QoS 2 message in its session, so it would arrive twice.
+  skip_request();
+  return inbound().skip(publish);
+}
+
+void MqttConnection::skip_request() {
+  if (std::exchange(has_skipped_request_, true)) return;
+  log_of(LogArea::kConnection)
+      .warn(
+          "connection {} (MQTT client '{}'): the client has connected again, so its waiting "
+          "requests are dropped, except messages with QoS 0 or 1",
+          name(), client_id());
 }
 
 std::function<void()> MqttConnection::refusal_for_outage() {
@@ -232,7 +261,7 @@ void MqttConnection::on_publish_outcome(const PublishedMail& mail) {
 
 void MqttConnection::on_consumer_cancelled(const CancelMail& mail) {
   loop_->assert_home();
-  if (mail.consumer != 0 && channel_.find(mail.consumer) == nullptr) return;
+  if (has_left_session_ || (mail.consumer != 0 && channel_.find(mail.consumer) == nullptr)) return;
   // The end of the session cuts the will's delay short.
   const SessionQueue session = subscriptions_.session_queue();
   if (will_ && (!session || session.is_leaving())) will_->delay_s = 0;
@@ -241,7 +270,11 @@ void MqttConnection::on_consumer_cancelled(const CancelMail& mail) {
 }
 
 void MqttConnection::write_collected() {
-  if (stage_ != Stage::kConnected) return;
+  if (stage_ != Stage::kConnected) {
+    // Nobody reads these, but too many pending ones would hold the input.
+    if (stage_ == Stage::kDraining && inbound_) inbound_->write_acks();
+    return;
+  }
   connect_.reset();
   const std::size_t size_before = output_.size();
   if (inbound_) inbound_->write_acks();
@@ -287,7 +320,7 @@ void MqttConnection::describe(ClientDetails* details) {
 
 void MqttConnection::close_by_server(const protocol::AmqpError& error) {
   loop_->assert_home();
-  if (stage_ != Stage::kConnected) return fail(Reason::kServerUnavailable, error.text);
+  if (stage_ < Stage::kConnected) return fail(Reason::kServerUnavailable, error.text);
   fail(is_interrupted() ? Reason::kServerShuttingDown : Reason::kAdministrativeAction, error.text);
 }
 
@@ -299,6 +332,12 @@ void MqttConnection::fail(Reason reason, std::string_view text) {
   log_of(LogArea::kConnection)
       .log(is_routine ? spdlog::level::info : spdlog::level::err,
            "connection {} (MQTT client '{}'): {}", name(), client_id(), text);
+  if (client().throttle().holds() || stage_ == Stage::kDraining ||
+      (reason == Reason::kSessionTakenOver && stage_ == Stage::kConnected && has_hung_up())) {
+    log_of(LogArea::kConnection)
+        .warn("connection {} (MQTT client '{}'): its waiting requests are dropped", name(),
+              client_id());
+  }
   // The rest of the packet, and the header of the property.
   constexpr std::size_t kOverhead = 16;
   std::string properties;
@@ -335,15 +374,48 @@ void MqttConnection::on_disconnect(const wire::Disconnect& disconnect) {
       has_ended() ? WillStore::Written() : end_and_close_later("closed by the client"));
 }
 
+void MqttConnection::yield_client_id() {
+  if (stage_ == Stage::kConnected && has_hung_up()) {
+    // This applies the limits for connections whose client has gone.
+    waiting_input().review();
+    if (has_ended()) return;
+    // A DISCONNECT among the waiting requests discards the will.
+    waiting_input().look_at_rest();
+    // A paused connection may be in the middle of a change to the session.
+    if (client().throttle().is_blocked() && !is_paused() && !waiting_input().is_out_of_sight())
+      return begin_draining();
+  }
+  fail(Reason::kSessionTakenOver, "another connection has taken over the client id");
+}
+
+void MqttConnection::begin_draining() {
+  stage_ = Stage::kDraining;
+  is_in_takeover_ = true;
+  output_.lose();
+  if (ledger_) ledger_->flush();
+  if (inbound_) inbound_->leave_session();
+  LoopSet loops;
+  leave_session(&loops);
+  unregister_connection(*this);
+  loop().part<ClientIds>().add_draining({client().vhost_name(), client_id()}, id());
+  go_on_later();
+}
+
 void MqttConnection::release_messages(LoopSet* loops) {
   stage_ = Stage::kClosing;
-  channel_.cancel_all(loops);
-  outbound_.release(loops);
-  if (ledger_) ledger_->release();
   if (inbound_) inbound_->pass_on_counts();
   if (has_client_id_) loop().part<ClientIds>().release({client().vhost_name(), client_id()}, id());
   if (connect_) connect_->end_predecessor();
+  leave_session(loops);
+}
+
+void MqttConnection::leave_session(LoopSet* loops) {
+  if (std::exchange(has_left_session_, true)) return;
+  channel_.cancel_all(loops);
+  outbound_.release(loops);
+  if (ledger_) ledger_->release();
   if (will_) loop().part<ClientIds>().leave_will(will_to_store(), is_interrupted());
+  will_.reset();
   if (agreed_.is_stored && agreed_.expiry_s == 0) set_session_expiry(*this, agreed_.expiry_s);
 }
 

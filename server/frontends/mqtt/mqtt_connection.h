@@ -104,10 +104,13 @@ class MqttConnection final : public SocketConnection {
  private:
   friend class ConnectSteps;
 
-  enum class Stage : std::uint8_t { kNew, kConnecting, kConnected, kClosing };
+  // kDraining: another connection has the session, and this one only publishes its waiting input.
+  enum class Stage : std::uint8_t { kNew, kConnecting, kConnected, kDraining, kClosing };
 
   std::string_view handle_input(std::string_view input) override;
-  bool looks_ahead() const override { return stage_ == Stage::kConnected; }
+  bool looks_ahead() const override {
+    return stage_ == Stage::kConnected || stage_ == Stage::kDraining;
+  }
   std::size_t look_ahead(Buffer& input, std::size_t from) override;
   // The first consumer is that of the client's own session, and any other one that of a group.
   bool keeps_others_waiting() const override { return channel_.all().size() > 1; }
@@ -124,17 +127,28 @@ class MqttConnection final : public SocketConnection {
 
   // Checks what the fixed header shows. False: the packet has to wait, or has been refused.
   bool admits(const wire::Frame& frame, std::size_t received);
-  // False: the packet has to be handled again later.
+  // These two return false if the packet has to be handled again later.
   bool handle_packet(const wire::Frame& frame);
+  bool publish_after_takeover(const wire::Publish& publish);
+  // A draining connection skips each request that needs the session.
+  void skip_request();
   // True: there is no fault. Otherwise the connection has ended.
   bool accepts(const wire::Fault& fault);
   void on_disconnect(const wire::Disconnect& disconnect);
   bool discards_will(const wire::Frame& frame) const;
+  // Another connection has claimed the client id. This one ends, or begins to drain.
+  void yield_client_id();
+  void begin_draining();
+  // Gives up the consumers, the ledger and the will.
+  void leave_session(LoopSet* loops);
   // REQUIRES: the client has a will.
   StoredWill will_to_store() const;
 
   Stage stage_ = Stage::kNew;
   bool has_client_id_ = false;  // in this loop's ClientIds
+  bool has_left_session_ = false;
+  bool is_in_takeover_ = false;  // it drains, or may have to wait for a connection that does
+  bool has_skipped_request_ = false;
   Agreement agreed_;
   ClientConsumers channel_{*this, ChannelId(1)};
   Subscriptions subscriptions_{*this};

@@ -136,3 +136,38 @@ def test_messages_of_blocked_publishers_wait_for_the_end_of_the_alarm(start_node
     node.daemon.wait_log("its waiting requests are dropped")
     node.daemon.reload(configuration(), "configuration reloaded")
     assert {next_body(), next_body()} == {b"amqp", b"stomp"}
+
+
+@pytest.mark.parametrize("keep", [True, False])
+def test_a_device_that_wakes_repeatedly_during_an_alarm_loses_no_message(start_node, keep):
+    node = start_node(limits={"disk_free_limit": "4000000TiB"}, mqtt={"receive_max": 2})
+    reader = node.mqtt().subscribe("t")
+    # For the reader, the device, and the connection that it takes over.
+    node.api("PUT", "vhost-limits/%2F/max-connections", {"value": 3})
+    sent = []
+    for wake in range(4):
+        device = node.mqtt("device", keep=keep, will=("t", {})).subscribe("commands", 2)
+        device.send_publish("t", b"skipped", qos=2, alias=1)
+        for number, qos in enumerate((0, 1, 1, 1)):
+            sent.append(b"%d.%d" % (wake, number))
+            device.send_publish("", sent[-1], qos, alias=1)
+        device.send(DISCONNECT)
+        device.close()
+    node.mqtt("device", keep=keep).disconnect()
+    device = node.mqtt("device", keep=keep).subscribe("commands", 2)
+    device.send_publish("t", b"last", qos=0)
+    node.daemon.reload(configuration(), "configuration reloaded")
+    assert [reader.receive().payload for _ in range(len(sent) + 1)] == [*sent, b"last"]
+    node.daemon.wait_log("dropped, except messages with QoS 0 or 1")
+    reader.publish("commands", b"still subscribed", qos=2)
+    assert device.receive().payload == b"still subscribed"
+
+
+def test_a_takeover_that_drops_waiting_messages_is_logged(start_node):
+    node = start_node(limits={"disk_free_limit": "4000000TiB"})
+    device = node.mqtt("device")
+    device.send_publish("t")
+    device.ping()
+    node.mqtt("device")
+    device.expect_end(0x8E)
+    node.daemon.wait_log("its waiting requests are dropped")

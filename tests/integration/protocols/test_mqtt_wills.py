@@ -152,9 +152,9 @@ def test_pings_are_answered_and_a_disconnect_counts_behind_a_held_publish(start_
     for topic in "abc":
         device.send_publish(topic, b"x" * 20_000, qos=0)
         device.ping()
-    # This client returns during the alarm, which ends its first connection.
+    # This client returns during the alarm, which takes the session from its first connection.
     early = node.mqtt("early", will=("will", {}))
-    early.send_publish("dropped", qos=0)
+    early.send_publish("dropped", qos=2)
     for client in (device, early):
         client.send(DISCONNECT)
         client.close()
