@@ -112,7 +112,10 @@ bool FrameParser::read_head(std::string_view head, Version version) {
     if (!read_header(strips_returns ? without_return(line) : line, escapes)) return false;
     rest = following;
   }
-  const auto length = frame_.find("content-length");
+  // Some clients copy all headers of a message into their ACK. An unknown command may be a misspelt
+  // SEND, whose body must not be read as frames.
+  const bool has_body = frame_.command == Command::kSend || frame_.command == Command::kUnknown;
+  const auto length = has_body ? frame_.find("content-length") : std::nullopt;
   content_length_ = length ? header_number(*length) : std::nullopt;
   if (!length || content_length_) return true;
   error_ = invalid_header("content-length", *length, "the number of bytes in the body");

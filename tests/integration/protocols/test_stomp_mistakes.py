@@ -91,3 +91,13 @@ def test_a_late_send_does_not_bring_back_an_auto_delete_queue(daemon, dial, auto
     user.subscribe(min(names), auto_delete="true")
     relay.publish(min(names), "again", auto_delete=auto_delete)
     assert user.bodies(1) == ["again"]
+
+
+def test_content_length_counts_only_in_a_frame_with_a_message(dial):
+    client = dial().connect(content_length=5).publish("lengths", "a\0b", content_length=3)
+    client.subscribe("lengths", ack="client", content_length="none")
+    for command in ("NACK", "ACK"):
+        message = client.message()
+        client.call(command, id=message["ack"], content_length=message["content-length"])
+    assert client.refused("send", "a\0b", content_length=3) == "Bad command"
+    client.call("DISCONNECT")
