@@ -52,6 +52,15 @@ def test_generated_passwords_never_cost_a_slow_hash(start_node):
     assert node.api("GET", "users/a")["hashing_algorithm"] == "leveret_pbkdf2_sha512"
 
 
+def test_names_on_standard_input_are_trimmed_and_must_be_utf8(start_node):
+    node = start_node()
+    command = [binary().with_name("leveretctl"), "--data-dir", node.daemon.data, "generate_passwords"]
+    for encoding, code in (("utf-16", 65), ("utf-16-le", 65), ("latin-1", 65), ("utf-8-sig", 0)):
+        names = "a\r\n \r\n\tb c \r\nzähler".encode(encoding)
+        assert subprocess.run(command, input=names, capture_output=True, timeout=120).returncode == code
+    assert {user["name"] for user in node.api("GET", "users")} == {"a", "b c", "guest", "zähler"}
+
+
 def test_a_password_is_replaced_only_on_request(start_node):
     api = start_node().api
     old = api.add_user("old", "management")

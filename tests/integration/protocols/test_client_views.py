@@ -120,6 +120,7 @@ def test_the_lists_of_connections_have_rabbitmqs_columns(site):
     assert site.ctl("list_stomp_connections", "version,auth_login,implicit_connect")[1] == ["1.2", "guest", "false"]
     assert [row[:3] + row[-1:] for row in site.ctl("list_stomp_subscriptions", name)[1:]] == [
         ["one", "/topic/a.*", "client", "n > 1"], ["/temp-queue/r", "/temp-queue/r", "auto", ""]]
+    assert site.ctl("list_stomp_subscriptions", session) == site.ctl("list_stomp_subscriptions", name)
     assert site.user("tenant", "management").send("GET", f"connections/{quote(name)}/stomp-subscriptions")[0] == 401
 
 

@@ -24,6 +24,18 @@ void list_mqtt_subscriptions(const Invocation& call) {
                "filter qos no_local retain_as_published retain_handling subscription_id")(call);
 }
 
+void list_stomp_subscriptions(const Invocation& call) {
+  Invocation by_name = call;
+  if (call.words[1].starts_with("session-")) {
+    for (const JsonFields& row : call.list("connections?protocol=stomp&columns=name,stomp")) {
+      if (row.object("stomp").text_or("session_id") == call.words[1])
+        by_name.words[1] = row.text("name");
+    }
+  }
+  list_handler("connections/{1}/stomp-subscriptions",
+               "id destination ack prefetch_count queue selector")(by_name);
+}
+
 }  // namespace
 
 CommandGroup mqtt_and_stomp_commands() {
@@ -76,11 +88,11 @@ CommandGroup mqtt_and_stomp_commands() {
        .run = column_list_handler("connections?protocol=stomp&columns=")},
       {.usage = "list_stomp_subscriptions NAME",
        .summary = "List the destinations of a STOMP connection",
-       .description = "`NAME` is the column `conn_name` of `list_stomp_connections`.",
+       .description =
+           "`NAME` is the column `session_id` or `conn_name` of `list_stomp_connections`.",
        .example = "list_stomp_subscriptions '10.0.0.7:51234 -> 10.0.0.2:61613'",
        .announcement = "Listing subscriptions of connection {1}",
-       .run = list_handler("connections/{1}/stomp-subscriptions",
-                           "id destination ack prefetch_count queue selector")},
+       .run = list_stomp_subscriptions},
   };
   return {"MQTT and STOMP clients", std::move(commands)};
 }

@@ -1,9 +1,12 @@
+#include <cstddef>
 #include <iostream>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "config/model/password.h"
+#include "protocol/utf8.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
 #include "server/tools/ctl/errors.h"
@@ -37,12 +40,25 @@ void change_password(const Invocation& call) {
   });
 }
 
+// Reads one name from each line of standard input, which may come from a spreadsheet.
+std::vector<std::string> read_user_names() {
+  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+  constexpr std::string_view kSpaces = " \t\r";
+  std::vector<std::string> names;
+  for (std::string line; std::getline(std::cin, line);) {
+    if (line.find('\0') != std::string::npos || !protocol::valid_utf8(line))
+      throw Failure(EX_DATAERR, "Standard input is not UTF-8 text. Save the user names as UTF-8.");
+    if (line.starts_with(kByteOrderMark)) line.erase(0, kByteOrderMark.size());
+    const std::size_t first = line.find_first_not_of(kSpaces);
+    if (first != std::string::npos)
+      names.push_back(line.substr(first, line.find_last_not_of(kSpaces) - first + 1));
+  }
+  return names;
+}
+
 void generate_passwords(const Invocation& call) {
   std::vector<std::string> names(call.words.begin() + 1, call.words.end());
-  for (std::string line; call.words.size() == 1 && std::getline(std::cin, line);) {
-    if (line.ends_with('\r')) line.pop_back();
-    if (!line.empty()) names.push_back(line);
-  }
+  if (names.empty()) names = read_user_names();
   if (names.empty())
     throw Failure(EX_USAGE, "Give the user names as arguments or on standard input.");
   const std::string body = server::json_object([&](JsonWriter& out) {
