@@ -43,7 +43,8 @@ const std::string& path_for(ListenerProtocol carried, const config::WebSocketSet
 // path gets only that one.
 bool is_usual_mqtt_path(std::string_view path, ListenerProtocol carried,
                         const config::WebSocketSettings& settings) {
-  return carried == ListenerProtocol::kMqtt && (path == "/mqtt" || path == "/") &&
+  return carried == ListenerProtocol::kMqtt &&
+         (path == "/mqtt" || path == "/mqtt/" || path == "/") &&
          settings.mqtt_path == config::WebSocketSettings().mqtt_path;
 }
 

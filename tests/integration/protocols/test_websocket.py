@@ -58,6 +58,7 @@ def listed(web, peer_port):
     ("GET /ws", {"Origin": "null"}, 403),
     ("GET /ws", {"Origin": "http://", "Host": None}, 403),
     ("GET /mqtt", {}, 101),
+    ("GET /mqtt/", {}, 101),
     ("GET /", {}, 101),
     ("GET /other", {}, 404),
     ("POST /ws", {}, 405),
