@@ -20,6 +20,7 @@ std::vector<std::string> changed_for_restart(const Settings& running, const Sett
   if (fixed(running.management) != fixed(fresh.management)) names.emplace_back("management");
   if (fixed(running.metrics) != fixed(fresh.metrics)) names.emplace_back("metrics");
   if (running.event_exchange != fresh.event_exchange) names.emplace_back("event_exchange");
+  if (running.mqtt.sparkplug != fresh.mqtt.sparkplug) names.emplace_back("mqtt.sparkplug");
   if (running.replication != fresh.replication) names.emplace_back("replication");
   // A reload applies cluster.prefer.
   std::optional<ClusterSettings> cluster = fresh.cluster;

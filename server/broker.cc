@@ -172,6 +172,7 @@ config::StoredDefinitions Broker::load_database() {
                                          source_.file.empty() ? configuration_.file : source_.file,
                                          std::bind_front(&Broker::publish_users, this));
   registry_->seed(configuration_, stored);
+  follow_sparkplug(control(), stored, configuration_.settings.mqtt);
   literal_dots_default_ = load_literal_dots(control(), stored, configuration_.settings,
                                             !retained_store_of(loops_).usage().empty());
   if (!literal_dots_default_ && !configuration_.settings.mqtt.literal_dots.has_value()) {
@@ -358,6 +359,7 @@ void Broker::publish_alarm(const std::string& reason, bool memory_low) {
 void Broker::publish_settings() {
   config::Settings in_force = configuration_.settings;
   in_force.mqtt.literal_dots = in_force.mqtt.literal_dots.value_or(literal_dots_default_);
+  in_force.mqtt.sparkplug = node_->started_with.mqtt.sparkplug;
   auto settings = std::make_shared<RuntimeSettings>();
   settings->limits = configuration_.settings.limits;
   settings->compatibility = configuration_.settings.compatibility;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
+#include "protocol/limits.h"
 #include "protocol/mqtt/topics.h"
 
 namespace leveret::protocol::mqtt {
@@ -42,6 +43,16 @@ std::string_view topic_of_key(std::string_view key, bool sparkplug, std::string*
   if (const std::size_t at = sparkplug ? find_sparkplug_dot(key, kSparkplugDot, '.') : 0; at != 0)
     scratch->replace(at, kSparkplugDot.size(), 1, '.');
   return *scratch;
+}
+
+std::string switched_key(std::string_view key, bool sparkplug) {
+  const std::string_view old_dot = sparkplug ? "." : kSparkplugDot;
+  const std::size_t at = find_sparkplug_dot(key, old_dot, '.');
+  if (at == 0) return {};
+  std::string switched(key);
+  switched.replace(at, old_dot.size(), sparkplug ? kSparkplugDot : ".");
+  if (switched.size() > kShortStringMax) switched.clear();
+  return switched;
 }
 
 bool is_key_of(std::string_view key, std::string_view topic_or_filter) {

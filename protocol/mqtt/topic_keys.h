@@ -17,6 +17,10 @@ inline constexpr std::string_view kTopicHeader = "x-mqtt-topic";
 std::string_view key_of_topic(std::string_view topic, bool sparkplug, std::string* scratch);
 std::string_view topic_of_key(std::string_view key, bool sparkplug, std::string* scratch);
 
+// Converts a routing or binding key that was written with the opposite value of `sparkplug`.
+// Returns an empty string if the key stays as it is.
+std::string switched_key(std::string_view key, bool sparkplug);
+
 // Whether `key` is the routing key of this topic or the binding key of this filter, with or without
 // Sparkplug.
 bool is_key_of(std::string_view key, std::string_view topic_or_filter);

@@ -11,6 +11,9 @@
 
 #include "config/listener_kinds.h"
 #include "config/metadata/remembered_row.h"
+#include "exchange/types/mqtt_binding.h"
+#include "protocol/mqtt/topic_keys.h"
+#include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/mqtt_names.h"
@@ -29,11 +32,35 @@ config::Change origins_noted() {
 }
 
 // This has a row of its own, because an earlier release rewrites the remembered configuration.
-config::Change literal_dots_noted(bool literal_dots) {
+config::Change switch_noted(const char* name, bool value) {
   return config::put_parameter(
-      {"", "configuration", "mqtt-literal-dots",
-       protocol::FieldTableBuilder().boolean("value", literal_dots).take()},
+      {"", "configuration", name, protocol::FieldTableBuilder().boolean("value", value).take()},
       config::Origin::kConfiguration);
+}
+
+std::optional<bool> stored_switch(const config::StoredDefinitions& stored, const char* name) {
+  for (const auto& [parameter, origin] : stored.parameters) {
+    if (origin != config::Origin::kConfiguration) continue;
+    const config::Change row = config::put_parameter(parameter, origin);
+    for (const bool value : {false, true}) {
+      if (row.row == switch_noted(name, value).row) return value;
+    }
+  }
+  return std::nullopt;
+}
+
+void switch_binding_key(Control& control, Vhost& vhost, const exchange::Binding& old,
+                        bool sparkplug) {
+  const std::string key = protocol::mqtt::switched_key(old.routing_key, sparkplug);
+  if (key.empty() || old.to_exchange || vhost.file_bindings.contains(old)) return;
+  // A filter such as "spBv1/0/#" has the same key with both settings.
+  const auto read = exchange::MqttBinding::read(old.destination, old.routing_key, old.arguments);
+  if (read.filter.empty() || (read.is_exact && !protocol::mqtt::is_key_of(key, read.filter)))
+    return;
+  add_binding(control, vhost,
+              {old.source, old.destination, /*to_exchange=*/false, key, old.arguments},
+              config::Origin::kClient);
+  remove_bindings(control, vhost, {old}, /*may_auto_delete=*/false);
 }
 
 bool is_data_disk_full(const config::Settings& settings) {
@@ -113,13 +140,8 @@ void load_origins(Control& control, const config::StoredDefinitions& stored) {
 
 bool load_literal_dots(Control& control, const config::StoredDefinitions& stored,
                        const config::Settings& settings, bool has_retained_messages) {
-  for (const auto& [parameter, origin] : stored.parameters) {
-    if (origin != config::Origin::kConfiguration) continue;
-    const config::Change row = config::put_parameter(parameter, origin);
-    for (const bool value : {false, true}) {
-      if (row.row == literal_dots_noted(value).row) return value;
-    }
-  }
+  constexpr const char* kName = "mqtt-literal-dots";
+  if (const std::optional<bool> value = stored_switch(stored, kName)) return *value;
   const auto is_of_mqtt = [](const config::StoredQueue& queue) {
     return mqtt::is_subscriber_queue(queue.definition.name);
   };
@@ -128,8 +150,22 @@ bool load_literal_dots(Control& control, const config::StoredDefinitions& stored
   const bool has_served =
       !is_new && (has_retained_messages || std::ranges::any_of(stored.queues, is_of_mqtt) ||
                   config::has_other_listener(settings, config::ListenerProtocol::kMqtt));
-  if (is_new || !is_data_disk_full(settings)) control.turn.record(literal_dots_noted(!has_served));
+  if (is_new || !is_data_disk_full(settings)) control.turn.record(switch_noted(kName, !has_served));
   return !has_served;
+}
+
+void follow_sparkplug(Control& control, const config::StoredDefinitions& stored,
+                      const config::MqttSettings& settings) {
+  constexpr const char* kName = "mqtt-sparkplug";
+  // A plain restart must not give a binding a key that its user was never allowed to read.
+  if (stored_switch(stored, kName).value_or(false) == settings.sparkplug) return;
+  control.turn.record(switch_noted(kName, settings.sparkplug));
+  for (const auto& [name, vhost] : control.vhosts.all()) {
+    const ExchangeRecord* source = vhost->find_exchange(settings.exchange);
+    if (source == nullptr || source->spec.type != exchange::ExchangeType::kTopic) continue;
+    for (const exchange::Binding& binding : vhost->routes.bindings_from(settings.exchange))
+      switch_binding_key(control, *vhost, binding, settings.sparkplug);
+  }
 }
 
 void follow_file(Control& control, const config::Configuration& configuration) {

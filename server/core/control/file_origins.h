@@ -12,6 +12,11 @@ void load_origins(Control& control, const config::StoredDefinitions& stored);
 bool load_literal_dots(Control& control, const config::StoredDefinitions& stored,
                        const config::Settings& settings, bool has_retained_messages);
 
+// At start: if mqtt.sparkplug differs from the last start, gives the stored MQTT subscriptions the
+// binding keys that new ones get.
+void follow_sparkplug(Control& control, const config::StoredDefinitions& stored,
+                      const config::MqttSettings& settings);
+
 // At start and on reload, before apply_configuration(): stores the configuration for the next
 // start. What is no longer in it goes, and the log says so. Exchanges and queues stay, for they may
 // hold messages, and so does what a client has made, too. Without a file, bindings stay as well.

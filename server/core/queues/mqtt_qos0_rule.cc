@@ -1,6 +1,7 @@
 #include "server/core/queues/mqtt_qos0_rule.h"
 
 #include <algorithm>
+#include <string>
 
 #include "exchange/extra_keys.h"
 #include "exchange/route_tables.h"
@@ -36,8 +37,14 @@ class Qos0Rule final : public queue::ExpendableRule {
     const std::string_view key = message.routing_key();
     const auto origin = headers.get(kOriginHeader).string();
     const bool is_own = origin && origin == client_of_session(identity_.name);
-    const Qos by_key =
-        filters_->match({key, protocol::mqtt::exact_topic(headers, key), is_own}, work);
+    const std::string_view topic = protocol::mqtt::exact_topic(headers, key);
+    Qos by_key = filters_->match({key, topic, is_own}, work);
+    // The message may have been queued before mqtt.sparkplug was changed.
+    for (const bool sparkplug : {false, true}) {
+      if (by_key != Qos::kNone) break;
+      const std::string switched = protocol::mqtt::switched_key(key, sparkplug);
+      if (!switched.empty()) by_key = filters_->match({switched, topic, is_own}, work);
+    }
     if (by_key == Qos::kAcknowledged) return false;
     if (source.empty() || source != filters_->exchange()) return by_key == Qos::kQos0;
     const Qos best = std::max(by_key, match_cc(message, work));

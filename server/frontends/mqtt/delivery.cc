@@ -1,10 +1,12 @@
 #include "server/frontends/mqtt/delivery.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "exchange/extra_keys.h"
 #include "protocol/limits.h"
+#include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
 #include "queue/message_view.h"
 #include "server/core/clients/mqtt_session.h"
@@ -14,7 +16,12 @@
 namespace leveret::server::mqtt {
 namespace {
 
-Match if_topic_is_readable(MqttConnection& connection, std::string_view key) {
+Match if_topic_is_readable(MqttConnection& connection, std::string_view key,
+                           std::string_view topic) {
+  if (!connection.client().rights()->has_topic_permissions()) return Match::kWanted;
+  // Permissions are written for the key that the topic has with the present mqtt.sparkplug.
+  thread_local std::string scratch;
+  if (!topic.empty()) key = connection.agreed().style.to_key(topic, &scratch);
   const bool is_refused =
       connection.client().access().bind_topic(connection.options().exchange, key).has_value();
   return is_refused ? Match::kForbidden : Match::kWanted;
@@ -36,8 +43,8 @@ void add_terms(const Subscription& subscription, const Envelope& envelope, Deliv
   if (subscription.options.id != 0) delivery->subscription_ids.push_back(subscription.options.id);
 }
 
-Match match_shared(MqttConnection& connection, const Envelope& envelope, Delivery* delivery) {
-  const std::string_view key = delivery->key;
+Match match_shared(MqttConnection& connection, const Envelope& envelope, std::string_view key,
+                   Delivery* delivery) {
   Subscription& subscription = connection.subscriptions().of_group(delivery->group);
   if (delivery->message->exchange() == connection.options().exchange &&
       !subscription.matches(key, delivery->topic, connection.agreed().style.separator())) {
@@ -46,11 +53,11 @@ Match match_shared(MqttConnection& connection, const Envelope& envelope, Deliver
   if (wire::hides_topic(subscription.levels, key)) return Match::kUnwanted;
   if (!is_still_allowed(connection, subscription)) return Match::kForbidden;
   add_terms(subscription, envelope, delivery);
-  return if_topic_is_readable(connection, key);
+  return if_topic_is_readable(connection, key, delivery->topic);
 }
 
-Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* delivery) {
-  const std::string_view key = delivery->key;
+Match match_own(MqttConnection& connection, const Envelope& envelope, std::string_view key,
+                Delivery* delivery) {
   const char separator = connection.agreed().style.separator();
   bool is_wanted = false;
   bool is_key_allowed = delivery->topic.empty();
@@ -72,15 +79,30 @@ Match match_own(MqttConnection& connection, const Envelope& envelope, Delivery* 
   connection.subscriptions().set().match(key, delivery->topic, separator, visit);
   if (delivery->subscription_ids.size() > 1) std::ranges::sort(delivery->subscription_ids);
   // The filter "a/+" matches "a/b.c", but a permission for "a.*" does not cover the key "a.b.c".
-  if (is_wanted) return is_key_allowed ? Match::kWanted : if_topic_is_readable(connection, key);
+  if (is_wanted)
+    return is_key_allowed ? Match::kWanted : if_topic_is_readable(connection, key, delivery->topic);
   if (is_forbidden) return Match::kForbidden;
   return is_excluded ? Match::kUnwanted : Match::kUnmatched;
 }
 
-Match match_key(MqttConnection& connection, const Envelope& envelope, Delivery* delivery) {
-  if (!is_topic_key(delivery->key)) return Match::kUnmatched;
-  return delivery->group != 0 ? match_shared(connection, envelope, delivery)
-                              : match_own(connection, envelope, delivery);
+Match match_key(MqttConnection& connection, const Envelope& envelope, std::string_view key,
+                Delivery* delivery) {
+  if (!is_topic_key(key)) return Match::kUnmatched;
+  return delivery->group != 0 ? match_shared(connection, envelope, key, delivery)
+                              : match_own(connection, envelope, key, delivery);
+}
+
+// For a message that was queued before mqtt.sparkplug was changed.
+Match match_switched_key(MqttConnection& connection, const Envelope& envelope, Match so_far,
+                         Delivery* delivery) {
+  const std::string key = wire::switched_key(delivery->key, connection.options().sparkplug);
+  if (key.empty() || !connection.agreed().style.is_dotted()) return so_far;
+  // Only the exact topic can prove that a refusal was based on an outdated key.
+  if (delivery->topic.empty() ? so_far != Match::kUnmatched
+                              : !wire::is_key_of(key, delivery->topic))
+    return so_far;
+  delivery->subscription_ids.clear();
+  return match_key(connection, envelope, key, delivery);
 }
 
 // Tries the keys of the header CC. Those of BCC are not stored with the message.
@@ -93,7 +115,7 @@ Match match_cc_keys(MqttConnection& connection, const Envelope& envelope, Match 
     if (++tried > kCcKeysMax) break;
     delivery->key = key.string().value_or("");
     delivery->subscription_ids.clear();
-    const Match match = match_key(connection, envelope, delivery);
+    const Match match = match_key(connection, envelope, delivery->key, delivery);
     if (match == Match::kWanted) return match;
     if (match == Match::kForbidden || so_far == Match::kUnmatched) so_far = match;
   }
@@ -123,10 +145,11 @@ Match match_delivery(MqttConnection& connection, Delivery* delivery) {
     delivery->retain = address->retain;
     if (address->subscription_id != 0)
       delivery->subscription_ids.push_back(address->subscription_id);
-    return if_topic_is_readable(connection, message.routing_key());
+    return if_topic_is_readable(connection, delivery->key, delivery->topic);
   }
   const bool is_from_mqtt_exchange = message.exchange() == connection.options().exchange;
-  Match match = match_key(connection, envelope, delivery);
+  Match match = match_key(connection, envelope, delivery->key, delivery);
+  if (match != Match::kWanted) match = match_switched_key(connection, envelope, match, delivery);
   if (match != Match::kWanted && is_from_mqtt_exchange)
     match = match_cc_keys(connection, envelope, match, delivery);
   if (delivery->group != 0) return match;
@@ -136,7 +159,7 @@ Match match_delivery(MqttConnection& connection, Delivery* delivery) {
   if (match == Match::kUnmatched && (may_have_begun || !is_from_mqtt_exchange) &&
       is_topic_key(delivery->key)) {
     delivery->qos = std::min<std::uint8_t>(envelope.qos, 1);
-    match = if_topic_is_readable(connection, delivery->key);
+    match = if_topic_is_readable(connection, delivery->key, delivery->topic);
   }
   return match;
 }

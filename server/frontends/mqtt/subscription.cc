@@ -40,7 +40,7 @@ Subscription Subscription::make(std::string_view filter, const wire::Subscriptio
 std::optional<Subscription> Subscription::restore(const exchange::Binding& binding,
                                                   const SessionPlace& place) {
   const protocol::FieldTable arguments(binding.arguments);
-  // The binding may have been made before mqtt.sparkplug was changed.
+  // The binding may have been imported from a broker with another value of mqtt.sparkplug.
   const auto read =
       exchange::MqttBinding::read(binding.destination, binding.routing_key, binding.arguments);
   const bool is_routed_by_topic = place.style.is_dotted() && !read.filter.empty();

@@ -231,6 +231,55 @@ def test_sparkplug_has_the_routing_keys_of_rabbitmq(start, connect, literal_dots
     assert client().publish("spBv1.0/".ljust(255, "x")) < 0x80
 
 
+@pytest.mark.parametrize("literal_dots", ["true", "false"])
+def test_stored_subscriptions_and_their_backlogs_follow_the_sparkplug_setting(start, connect, literal_dots):
+    daemon, client = start(f"literal_dots: {literal_dots}")
+    filters = {"own": "spBv1.0/#", "member": "$share/g/spBv1.0/+"}
+    for name, text in filters.items():
+        client(name, keep=True).subscribe(text).disconnect()
+    for sparkplug, key, old_key in (("true", "spBv1___0.a", "spBv1.0.a"), ("false", "spBv1.0.a", "spBv1___0.a")):
+        text = config(f"literal_dots: {literal_dots}, sparkplug: {sparkplug}")
+        daemon.reload(text, "mqtt.sparkplug")
+        client().publish("spBv1.0/a", b"before")
+        restart(daemon, text)
+        Api(daemon).kill_and_start()
+        client().publish("spBv1.0/a", b"after")
+        channel = connect(daemon.address).channel()
+        channel.publish("amq.topic", old_key, b"unrelated")
+        channel.publish("amq.topic", key, b"amqp")
+        for name in filters:
+            device = client(name, keep=True)
+            assert [device.receive().payload for _ in range(3)] == [b"before", b"after", b"amqp"]
+            device.disconnect()
+    client("own", keep=True).unsubscribe(filters["own"])
+    assert client().publish("spBv1.0/a/b") == UNROUTED
+
+
+def test_a_full_session_keeps_its_backlog_from_before_the_sparkplug_setting(start):
+    daemon, client = start("literal_dots: false")
+    client("device", keep=True).subscribe("spBv1.0/#").subscribe("low", 0).disconnect()
+    client().publish("spBv1.0/a", b"kept")
+    restart(daemon, config("literal_dots: false, sparkplug: true, session_max_messages: 2"))
+    for _ in range(3):
+        client().publish("low")
+    assert client("device", keep=True).receive().payload == b"kept"
+
+
+def test_topic_permissions_see_the_present_sparkplug_key_of_stored_messages(start):
+    daemon, client = start()
+    api = Api(daemon)
+    api.add_user("narrow")
+    api("PUT", "topic-permissions/%2F/narrow", {"exchange": "amq.topic", "write": "", "read": r"^(?!spBv1___0\.a)"})
+    options = {"keep": True, "login": ("narrow", "s3cret")}
+    client("device", **options).subscribe("spBv1.0/a").subscribe("spBv1.0/b").disconnect()
+    for topic in ("spBv1.0/a", "spBv1.0/b"):
+        client().publish(topic, retain=True)
+    restart(daemon, config("sparkplug: true"))
+    device = client("device", **options)
+    assert topics(device, 1) == ["spBv1.0/b"]
+    assert topics(device.subscribe("#"), 1) == ["spBv1.0/b"]
+
+
 @pytest.mark.parametrize("level", [0x83, 0x84])
 def test_a_bridge_gets_retain_flags_and_no_echo(start, level):
     _, client = start()
