@@ -179,14 +179,21 @@ void RetainedFile::count(std::int64_t vhost_id, std::int64_t messages, std::int6
   changed_vhosts_.insert(vhost_id);
 }
 
-std::optional<RetainedFile::Existing> RetainedFile::look_up(const MessageRow& row) {
+std::optional<RetainedFile::Existing> RetainedFile::look_up(std::int64_t vhost_id,
+                                                            std::string_view topic) {
   Statement& statement = sql_->look_up;
-  statement.bind(1, row.vhost_id);
-  statement.bind_blob(2, row.topic);
+  statement.bind(1, vhost_id);
+  statement.bind_blob(2, topic);
   if (!statement.step()) return std::nullopt;
   const Existing existing{statement.integer(0), statement.integer(1)};
   statement.reset();
   return existing;
+}
+
+void RetainedFile::erase(std::int64_t vhost_id, const Existing& row) {
+  sql_->erase.bind(1, row.id);
+  sql_->erase.step();
+  count(vhost_id, -1, -row.size);
 }
 
 bool RetainedFile::put(std::string_view vhost, MessageRow row, const RetainedAmount& limits,
@@ -195,23 +202,28 @@ bool RetainedFile::put(std::string_view vhost, MessageRow row, const RetainedAmo
   const auto known = vhost_ids_.find(vhost);
   if (deletes && known == vhost_ids_.end()) return true;
   row.vhost_id = known == vhost_ids_.end() ? add_vhost(vhost) : known->second;
-  std::optional<Existing> old = look_up(row);
+  std::optional<Existing> old;
+  std::optional<Existing> aliased;
+  const auto find_previous = [&] {
+    old = look_up(row.vhost_id, row.topic);
+    if (!row.alias.empty()) aliased = look_up(row.vhost_id, row.alias);
+  };
+  find_previous();
   if (deletes) {
-    if (!old) return true;
-    sql_->erase.bind(1, old->id);
-    sql_->erase.step();
-    count(row.vhost_id, -1, -old->size);
+    if (old) erase(row.vhost_id, *old);
+    if (aliased) erase(row.vhost_id, *aliased);
     return true;
   }
   const auto added_bytes = [&] { return row.size() - (old ? old->size : 0); };
   const RetainedAmount& used = amounts_[row.vhost_id];
-  while (exceeds(limits.messages, used.messages, old ? 0 : 1) ||
-         exceeds(limits.bytes, used.bytes, added_bytes())) {
+  while (exceeds(limits.messages, used.messages, old || aliased ? 0 : 1) ||
+         exceeds(limits.bytes, used.bytes, added_bytes() - (aliased ? aliased->size : 0))) {
     // Expired messages must not cause a refusal.
     if (next_expiry_ > now) return false;
     delete_expired(now);
-    old = look_up(row);
+    find_previous();
   }
+  if (aliased) erase(row.vhost_id, *aliased);
   Statement& write = old ? sql_->update : sql_->insert;
   bind_row(write, row);
   write.bind(11, static_cast<std::int64_t>(row.change));

@@ -56,7 +56,8 @@ class RetainedFile {
 
   void load_vhosts();
   std::int64_t add_vhost(std::string_view name);
-  std::optional<Existing> look_up(const MessageRow& row);
+  std::optional<Existing> look_up(std::int64_t vhost_id, std::string_view topic);
+  void erase(std::int64_t vhost_id, const Existing& row);
   void count(std::int64_t vhost_id, std::int64_t messages, std::int64_t bytes);
   // Runs a DELETE that returns the vhost and size of each row. Returns the number of rows.
   std::int64_t delete_rows(config::sqlite::Statement& statement, std::int64_t parameter);

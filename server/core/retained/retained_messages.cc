@@ -31,10 +31,11 @@ RetainedMessages::RetainedMessages(Loop& loop, RetainedStore& store)
     : loop_(loop), store_(store), order_(loop, store.claims()) {}
 
 void RetainedMessages::put(std::string_view vhost, std::string_view topic,
-                           queue::MessageRef message, std::uint8_t qos, PutDone done) {
+                           queue::MessageRef message, std::uint8_t qos, PutDone done,
+                           std::string_view alias) {
   loop_.assert_home();
   if (done) done = retained::posted_to(loop_, std::move(done));
-  store_.put(vhost, topic, std::move(message), qos, std::move(done));
+  store_.put(vhost, topic, std::move(message), qos, std::move(done), alias);
 }
 
 bool RetainedMessages::is_empty(std::string_view vhost) const {

@@ -38,8 +38,10 @@ class RetainedMessages {
   // with an empty body deletes it. The message expires message->expiration_ms() after this call.
   // `done` runs when the change is on stable storage (in a cluster: committed), or is refused.
   // Leave `done` empty for QoS 0: such a change is stored within about 50 ms, and costs less.
+  // `alias` is a topic under which another setting may have stored the previous value. Unless the
+  // change is refused, it also deletes that value.
   void put(std::string_view vhost, std::string_view topic, queue::MessageRef message,
-           std::uint8_t qos, PutDone done = {});
+           std::uint8_t qos, PutDone done = {}, std::string_view alias = {});
 
   // True: find() would return nothing for any filter, so the caller can skip it.
   bool is_empty(std::string_view vhost) const;

@@ -36,6 +36,7 @@ struct MessageRow {
   std::uint8_t qos = 0;
   queue::MessageRef message;
   std::uint64_t change = 0;  // not among kRowColumns
+  std::string alias = {};    // not stored; see RetainedMessages::put()
 };
 
 // The columns that the next two functions use, in their order.

@@ -24,7 +24,7 @@ constexpr std::chrono::milliseconds kSearchTime{2};
 
 // The memory that a waiting change takes.
 std::uint64_t weight_of(const Change& change) {
-  return sizeof(Change) + change.vhost.size() + change.row.topic.size() +
+  return sizeof(Change) + change.vhost.size() + change.row.topic.size() + change.row.alias.size() +
          (change.row.message ? change.row.message->footprint() : 0);
 }
 
@@ -110,7 +110,7 @@ bool RetainedStore::add_change(Change change) {
 }
 
 void RetainedStore::put(std::string_view vhost, std::string_view topic, queue::MessageRef message,
-                        std::uint8_t qos, PutDone done) {
+                        std::uint8_t qos, PutDone done, std::string_view alias) {
   std::int64_t expires_at = 0;
   if (message && message->expiration_ms() >= 0)
     expires_at = clock_.wall_ms() + std::min(message->expiration_ms(), INT64_MAX / 2);
@@ -118,6 +118,7 @@ void RetainedStore::put(std::string_view vhost, std::string_view topic, queue::M
                 std::string(vhost),
                 {0, std::string(topic), expires_at, qos, std::move(message)},
                 std::move(done)};
+  if (alias != topic) change.row.alias = alias;
   bool notifies = false;
   {
     const Lock lock(mutex_);

@@ -49,7 +49,7 @@ class RetainedStore {
 
   // See RetainedMessages. A null message deletes, too.
   void put(std::string_view vhost, std::string_view topic, queue::MessageRef message,
-           std::uint8_t qos, PutDone done);
+           std::uint8_t qos, PutDone done, std::string_view alias = {});
   void find_each(std::vector<RetainedQuery> queries, std::uint64_t change, FoundEach found);
   std::uint64_t last_change() const;
   bool is_since_start(std::uint64_t change) const;

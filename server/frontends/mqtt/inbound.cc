@@ -216,7 +216,7 @@ void Inbound::retain(const wire::Publish& publish, const queue::MessageRef& mess
   }
   retained_of(connection_.loop())
       .put(connection_.client().vhost_name(), connection_.agreed().style.normalized(publish.topic),
-           message, publish.qos, std::move(done));
+           message, publish.qos, std::move(done), /*alias=*/publish.topic);
 }
 
 Reason Inbound::submit(const wire::Publish& publish, queue::MessageRef message,

@@ -123,8 +123,10 @@ void WillPublisher::submit() {
   if (const auto error = incoming_.check(properties, will_.payload.size(), "", &parts))
     return drop(error->text);
   const queue::MessageRef message = queue::Message::create(parts, will_.payload);
-  if (will_.retain)
-    retained_of(loop()).put(owner_.vhost, style.normalized(will_.topic), message, will_.qos);
+  if (will_.retain) {
+    retained_of(loop()).put(owner_.vhost, style.normalized(will_.topic), message, will_.qos, {},
+                            /*alias=*/will_.topic);
+  }
   incoming_.submit(
       message, [&](const protocol::AmqpError& error) { drop(error.text); },
       [](const RoutedPublish&) { return 1U; },

@@ -125,6 +125,18 @@ def test_retained_messages_and_wills_keep_their_dots(start):
         assert reader.receive()[:2] == (topic, b"gone")
 
 
+def test_a_retained_value_can_be_replaced_and_cleared_after_literal_dots_is_turned_off(start):
+    daemon, client = start()
+    for topic in ("s/a.b", "s/c.d", "s/e.f", "s.a/b"):
+        client().publish(topic, b"old", retain=True)
+    restart(daemon, config("literal_dots: false, retained_max_messages: 4, retained_max_bytes: 1000"))
+    assert client().publish("s/a.b", b"new", retain=True) < 0x80
+    assert client().publish("s/e.f", bytes(1000), retain=True) == 0x97
+    client().publish("s/c.d", b"", retain=True)
+    reader = client().subscribe("#")
+    assert [reader.receive()[:2] for _ in range(3)] == [("s.a/b", b"old"), ("s/a/b", b"new"), ("s/e.f", b"old")]
+
+
 @pytest.mark.parametrize("prefix", ["", "$share/g.h/"])
 def test_a_stored_subscription_holds_only_what_it_matches(start, prefix):
     daemon, client = start("session_max_messages: 2")
