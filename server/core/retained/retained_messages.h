@@ -48,7 +48,7 @@ class RetainedMessages {
 
   // The number of the last put() on any loop. Numbers grow while the broker runs, and are never 0.
   std::uint64_t last_change() const;
-  // False: the number is from before a restart, and cannot be compared with others.
+  // False: the number is from before a restart, so its order depends on the wall clock.
   bool is_since_start(std::uint64_t change) const;
 
   // Finds one batch each for the first few queries, at least for one. Only the last batch can have

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
-#include <random>
 #include <utility>
 
 #include "protocol/base/thread.h"
@@ -28,10 +27,10 @@ std::uint64_t weight_of(const Change& change) {
          (change.row.message ? change.row.message->footprint() : 0);
 }
 
-// Each run numbers its changes in a range of its own, without a stored counter or a reliable clock.
-std::uint64_t random_change_number() {
-  std::random_device source;
-  return std::uniform_int_distribution<std::uint64_t>(1, std::uint64_t{1} << 62)(source);
+// Each run numbers its changes above those of earlier runs, unless the clock was set back.
+std::uint64_t first_change_number(const Clock& clock) {
+  constexpr std::uint64_t kChangesPerMs = 1U << 20;
+  return static_cast<std::uint64_t>(clock.wall_ms()) * kChangesPerMs + 1;
 }
 
 }  // namespace
@@ -44,7 +43,7 @@ RetainedStore& retained_store_of(const Loops& loops) {
 RetainedStore::RetainedStore(const std::string& directory, config::DatabaseFiles& files,
                              const Clock& clock)
     : clock_(clock),
-      change_at_start_(retained::random_change_number()),
+      change_at_start_(retained::first_change_number(clock)),
       writer_(directory, files, clock) {
   add_vhost(will_vhost());
   if (!writer_.open_existing()) return;

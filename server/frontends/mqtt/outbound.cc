@@ -253,6 +253,7 @@ void Outbound::flush(bool is_output_full) {
       break;
     }
     waiting_.pop_front();
+    if (feed_ && delivery.group == 0) feed_->note_admitted(delivery);
     admitted_.push_back(std::move(delivery));
   }
   if (feed_) feed_->flush();

@@ -7,13 +7,6 @@
 #include "server/frontends/mqtt/mqtt_connection.h"
 
 namespace leveret::server::mqtt {
-namespace {
-
-std::size_t hash_of_image(const queue::Message& message) {
-  return std::hash<std::string_view>()(message.image());
-}
-
-}  // namespace
 
 MessageSeq RetainedFeed::add(const std::string& filter, const wire::SubscriptionOptions& options) {
   // Each SUBSCRIBE gets its messages. But searches must not pile up for a client that repeats its
@@ -112,6 +105,7 @@ void RetainedFeed::save(std::uint64_t number, Search& search) {
       .int32("qos", search.options.qos)
       .int64("id", search.options.id)
       .boolean("no-local", search.options.no_local);
+  if (!search.topic.empty()) fields.string("topic", search.topic);
   ledger->remove(std::exchange(search.marker, ledger->add_note(kNoteKind, fields.bytes())));
 }
 
@@ -126,16 +120,18 @@ void RetainedFeed::restore(const Ledger::Note& note) {
   options.id = static_cast<std::uint32_t>(fields.integer_or("id", 0));
   options.no_local = fields.get("no-local").boolean().value_or(false);
   const auto change = static_cast<std::uint64_t>(fields.integer_or("change", 0));
-  const auto moment = std::make_shared<Moment>(
-      Moment{QueuePosition::read(fields, connection_.loop()),
-             retained_of(connection_.loop()).is_since_start(change) ? change : 0,
-             /*is_started=*/true});
+  const auto moment =
+      std::make_shared<Moment>(Moment{QueuePosition::read(fields, connection_.loop()), change,
+                                      /*is_started=*/true});
   const auto number = static_cast<std::uint64_t>(fields.integer_or("number", 0));
   last_number_ = std::max(last_number_, number);
   // A crash in save() leaves two notes.
   erase(number);
-  insert(number, {filter, options, moment, std::string(fields.string_or("cursor")), note.marker,
-                  /*is_restored=*/true});
+  Search& search =
+      insert(number, {filter, options, moment, std::string(fields.string_or("cursor")), note.marker,
+                      /*is_restored=*/true});
+  search.topic = fields.string_or("topic");
+  if (!search.topic.empty()) updates_.watch(search.topic);
 }
 
 const QueuePosition* RetainedFeed::position() const {
@@ -148,7 +144,8 @@ bool RetainedFeed::advance(const std::function<bool(const queue::MessageRef&)>& 
   Found& found = found_.front();
   if (found.taken < found.batch.messages.size()) {
     const RetainedMessage& next = found.batch.messages[found.taken];
-    if (const queue::MessageRef copy = copy_for(search, next); copy && !admit(copy)) return false;
+    const queue::MessageRef copy = copy_for(search, next);
+    if (copy && !yields_to_queue(search, next) && !admit(copy)) return false;
     search.cursor = retained::successor_of(next.topic);
     search.has_advanced = true;
     ++found.taken;
@@ -171,24 +168,51 @@ queue::MessageRef RetainedFeed::copy_for(const Search& search,
   }
   if (search.options.no_local && envelope_of(message).origin == connection_.client_id())
     return nullptr;
-  if (is_queued(retained, *search.moment)) return nullptr;
   const Address address{std::min(retained.qos, search.options.qos), true, search.options.id};
   return addressed_copy(message, message.routing_key(), address, remaining_ms);
 }
 
-// Such a message must not be sent ahead of its turn, because older values would then follow it.
-bool RetainedFeed::is_queued(const RetainedMessage& retained, const Moment& moment) const {
-  const bool is_newer = moment.change != 0 && retained.change > moment.change &&
-                        retained_of(connection_.loop()).is_since_start(retained.change);
-  if (!is_newer && (moment.late.empty() || !moment.late.contains(hash_of_image(*retained.message))))
-    return false;
+bool RetainedFeed::yields_to_queue(const Search& search, const RetainedMessage& retained) {
   const SessionQueue session = connection_.subscriptions().session_queue();
   if (!session) return false;
-  // If the queue has dropped any later message, it may have been this one.
-  std::uint64_t kept = session.counts().ready;
-  const queue::Ring<Delivery>& waiting = connection_.outbound().waiting();
-  for (std::size_t i = 0; i < waiting.size(); ++i) kept += waiting[i].group == 0 ? 1U : 0U;
-  return moment.position.after.value + kept == session.last_seq().value;
+  const Moment& moment = *search.moment;
+  const RetainedMessages& store = retained_of(connection_.loop());
+  const bool has_restarted = search.is_restored && !store.is_since_start(moment.change);
+  const bool is_newer =
+      (retained.change > moment.change &&
+       (has_restarted || store.is_since_start(retained.change))) ||
+      (!moment.late.empty() && moment.late.contains(hash_of_image(*retained.message)));
+  const bool is_postponed = !search.topic.empty();
+  if (is_postponed && (is_newer || search.is_queued) && search.loss_mark == updates_.loss_mark())
+    return true;
+  if (is_newer && !has_restarted && !is_postponed &&
+      moment.position.after.value + updates_.waiting_count() == session.last_seq().value) {
+    // The queue has every message since SUBSCRIBE, but may still drop this one.
+    postpone(search, retained.topic, session.last_seq(), /*is_queued=*/true);
+    return true;
+  }
+  // After a restart, `is_newer` relies on the wall clock, so it decides only about pages.
+  if (is_newer || has_restarted) {
+    if (const auto last = updates_.find_last(retained.topic, /*suspects_pages=*/is_newer)) {
+      postpone(search, retained.topic, *last, /*is_queued=*/false);
+      return true;
+    }
+  }
+  return is_postponed && updates_.was_sent_last(retained);
+}
+
+void RetainedFeed::postpone(const Search& search, const std::string& topic, MessageSeq after,
+                            bool is_queued) {
+  Loop& loop = connection_.loop();
+  const auto moment = std::make_shared<Moment>(
+      Moment{{after, loop.now()}, retained_of(loop).last_change(), /*is_started=*/true});
+  const std::uint64_t number = ++last_number_;
+  Search& later = insert(number, {search.filter, search.options, moment});
+  later.topic = topic;
+  later.loss_mark = updates_.loss_mark();
+  later.is_queued = is_queued;
+  updates_.watch(topic);
+  save(number, later);
 }
 
 void RetainedFeed::flush() {
@@ -206,8 +230,10 @@ void RetainedFeed::read() {
   std::vector<std::uint64_t> numbers;
   std::uint64_t change = 0;
   for (const auto& [number, search] : searches_) {
-    queries.push_back({connection_.client().vhost_name(),
-                       connection_.agreed().style.normalized(search.filter), search.cursor});
+    queries.push_back(
+        {connection_.client().vhost_name(),
+         search.topic.empty() ? connection_.agreed().style.normalized(search.filter) : search.topic,
+         search.cursor});
     numbers.push_back(number);
     change = std::max(change, search.moment->change);
     if (queries.size() == kFiltersAtOnce) break;

@@ -6,6 +6,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "server/core/retained/retained_message.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/queue_position.h"
+#include "server/frontends/mqtt/queued_updates.h"
 
 namespace leveret::server::mqtt {
 
@@ -25,12 +27,16 @@ class MqttConnection;
 // position that the session's queue had at SUBSCRIBE, and later messages wait in that queue. With a
 // ledger, each search is a note in it, and the next connection continues the search.
 //
+// A value must not overtake the updates of its topic that wait in the queue. It is postponed: a
+// search for that one topic follows them, and sends the value unless the queue has delivered it.
+//
 // Lifetime: owned by the connection's Outbound until is_done().
 class RetainedFeed {
  public:
   static constexpr std::string_view kNoteKind = "search";
 
-  explicit RetainedFeed(MqttConnection& connection) : connection_(connection) {}
+  explicit RetainedFeed(MqttConnection& connection)
+      : connection_(connection), updates_(connection) {}
 
   // For Subscriptions.
 
@@ -45,6 +51,7 @@ class RetainedFeed {
   // For Outbound.
 
   void restore(const Ledger::Note& note);
+  void note_admitted(const Delivery& delivery) { updates_.note_admitted(delivery); }
   // Of the first search. Null: there is none.
   const QueuePosition* position() const;
   // Takes one step of the first search, which may offer an addressed copy to admit(). Returns false
@@ -58,7 +65,7 @@ class RetainedFeed {
   // The moment at which some subscriptions were made.
   struct Moment {
     QueuePosition position;
-    std::uint64_t change = 0;  // the store's last one; 0: the broker has restarted since
+    std::uint64_t change = 0;  // the store's last one
     bool is_started = false;
     // Hashes of the messages that were stored before this moment, but queued after it.
     std::set<std::size_t> late = {};
@@ -71,6 +78,10 @@ class RetainedFeed {
     MessageSeq marker = {};
     bool is_restored = false;
     bool has_advanced = false;  // since its note was written
+    // These are for a postponed value.
+    std::string topic = {};
+    std::optional<std::uint64_t> loss_mark = {};  // see QueuedUpdates; empty after a reconnect
+    bool is_queued = false;  // The queue delivers the value unless that mark changes.
   };
   struct Found {
     std::uint64_t search = 0;
@@ -84,12 +95,14 @@ class RetainedFeed {
   void save(std::uint64_t number, Search& search);
   void find_late_messages(Moment& moment) const;
   void read();
-  // Whether the client gets this message from its queue anyway.
-  bool is_queued(const RetainedMessage& retained, const Moment& moment) const;
+  // True: the value is not sent now, because the queue or a later search delivers it.
+  bool yields_to_queue(const Search& search, const RetainedMessage& retained);
+  void postpone(const Search& search, const std::string& topic, MessageSeq after, bool is_queued);
   // Null: the message is left out.
   queue::MessageRef copy_for(const Search& search, const RetainedMessage& retained) const;
 
   MqttConnection& connection_;
+  QueuedUpdates updates_;
   std::map<std::uint64_t, Search> searches_;  // by number, in the order of the subscriptions
   std::set<std::pair<std::string_view, std::uint64_t>> by_filter_;  // views into searches_
   std::uint64_t last_number_ = 0;

@@ -86,6 +86,46 @@ def test_a_value_that_a_full_session_has_dropped_comes_from_the_store(mqtt):
     assert [found[topic][-1] for topic in TOPICS] == [b"old"] * 270 + [b"new"] * 30
 
 
+def read_until(client, topic, payload):
+    """The payloads of each topic, up to and including this message."""
+    found = {}
+    while payload not in found.get(topic, []):
+        message = client.receive()
+        found.setdefault(message.topic, []).append(message.payload)
+    return found
+
+
+@pytest.mark.parametrize("loss", ["crash", "crash with pages", "overflow"])
+@pytest.mark.parametrize("read_before", [0, 290])
+def test_a_value_follows_the_updates_that_its_session_still_has(mqtt, loss, read_before):
+    if loss == "crash with pages":
+        mqtt.daemon.write_config(CONFIG + "limits: {paging_budget: 1MiB}\n")
+        mqtt.crash()
+    name, (kept, lost) = "short" if loss == "overflow" else "panel", TOPICS[280:282]
+    mqtt.publish(TOPICS, b"old")
+    panel = mqtt.client(name, keep=True, receive_max=1).subscribe("state/#")
+    panel.receive(ack=False)
+    panel.disconnect()
+    if loss == "crash with pages":
+        mqtt.publish(["state/large"] * 40, bytes(100_000), retain=False)
+    mqtt.publish([kept, lost], b"1")
+    mqtt.publish([kept], b"2")
+    mqtt.publish([lost], b"2", qos=0)
+    panel = mqtt.client(name, keep=True, receive_max=1)
+    assert {panel.receive().payload for _ in range(read_before)} <= {b"old"}
+    panel.receive(ack=False)
+    panel.disconnect()
+    if loss == "overflow":
+        mqtt.publish(["state/noise"] * 2, b"x", retain=False)
+    else:
+        mqtt.crash()
+        mqtt.publish(TOPICS[-1:], b"plain", retain=False)
+    panel = mqtt.client(name, keep=True)
+    found = read_until(panel, lost, b"2")
+    assert (found[kept], found[lost], found[TOPICS[-1]][0]) == ([b"1", b"2"], [b"1", b"2"], b"old")
+    assert not {kept, lost} & set(history(mqtt, panel))
+
+
 @pytest.mark.parametrize("crashes", [False, True])
 @pytest.mark.parametrize("qos", [1, 2])
 def test_a_resumed_session_continues_its_retained_messages(mqtt, qos, crashes):
