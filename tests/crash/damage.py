@@ -232,8 +232,9 @@ def check_agreement(trial, found, unfinished, log):
         # A torn end of the state may be no damage at all; one bit of it never is.
         if not covers(found if trial.way == "flip" else found + unfinished, file, int(at)):
             trial.wrong.append(f"a start reports {file} at {at}, --verify {found}")
-    if "cut off" in log and not any(damage["file"].startswith("journal") for damage in found + unfinished):
-        trial.wrong.append("a start cuts the journal off, --verify does not say so")
+    for file in re.findall(r"(\S+): \d+ bytes at offset \d+ .*cut off", log):
+        if not any(damage["file"] == file for damage in found + unfinished):
+            trial.wrong.append(f"a start cuts {file} off, --verify reports {found + unfinished}")
     if re.search(r"definitions\S*: damaged", log) and not any(damage["file"].startswith("definitions")
                                                               for damage in found):
         trial.wrong.append("a start mends definitions, --verify finds nothing")
