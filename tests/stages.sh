@@ -136,11 +136,13 @@ build() {
   esac
 }
 
-# unit_tests BUILD OPTION...: the properties have a fixed seed, so that a commit always gets the same result.
-# The long run tries a new seed. A seed in RC_PARAMS overrides both.
+# Random tests have a fixed seed, so that a commit always gets the same inputs. The long run tries new seeds.
+seed() { by_length 1 "$SRANDOM"; }
+
+# unit_tests BUILD OPTION...: a seed in RC_PARAMS overrides the usual one.
 unit_tests() {
   use_daemon "$1"
-  RC_PARAMS="seed=$(by_length 1 "$SRANDOM") ${RC_PARAMS:-}" \
+  RC_PARAMS="seed=$(seed) ${RC_PARAMS:-}" \
     ctest --test-dir "build/$1" --output-on-failure --no-tests=error -j 2 -L unit "${@:2}"
 }
 
@@ -190,6 +192,8 @@ crash_tests() {
   use_daemon "$(main_build)"
   /usr/bin/python3 "tests/crash/$1" "${@:2}"
 }
+
+crash_loop() { crash_tests crash_loop.py --seed "$(seed)" "$@"; }
 
 client_tests() {
   use_daemon "$(main_build)"
@@ -247,8 +251,8 @@ stage_scripts() { pytest tests/scripts; }
 stage_wire() { wire_tests "$(main_build)" 4 .; }
 stage_docs() { use_daemon "$(main_build)" && pytest tests/docs; }
 stage_crash() {
-  use_daemon "$(main_build)" && pytest tests/crash && crash_tests crash_loop.py --rounds 5 &&
-    crash_tests crash_loop.py --rounds 3 --mqtt
+  use_daemon "$(main_build)" && pytest tests/crash && crash_loop --rounds 5 &&
+    crash_loop --rounds 3 --mqtt
 }
 stage_python_clients() { client_tests pika py-amqp kombu aio-pika celery queue-features; }
 
@@ -326,19 +330,21 @@ stage_chart() {
   use_daemon full && pytest tests/chart
 }
 stage_first_start() { use_daemon server && bash tests/first_start.sh; }
-stage_power_cut() { crash_tests crash_loop.py --rounds "$(by_length 6 20)" --mode powercut --paging-budget 1MiB; }
-stage_kill_two_loops() { crash_tests crash_loop.py --rounds "$(by_length 8 15)" --loops 2 --paging-budget 1MiB; }
-stage_power_cut_xfs() { crash_tests crash_loop.py --rounds "$(by_length 4 10)" --mode powercut --fs xfs --loops 2; }
-stage_power_cut_declares() { crash_tests crash_loop.py --rounds 100 --declares; }
-stage_kill_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams; }
-stage_power_cut_streams() { crash_tests crash_loop.py --rounds "$(by_length 5 30)" --streams --mode powercut --loops 2; }
-stage_power_cut_mqtt() { crash_tests crash_loop.py --rounds "$(by_length 8 40)" --mqtt --mode powercut --loops 2; }
-stage_cluster_faults() { crash_tests ../cluster/fault_loop.py --faults "$(by_length 26 130)" --election-timeout 600ms; }
-stage_damage() { crash_tests damage.py --trials "$(by_length 6 30)" --verify --paging-budget 1MiB; }
+stage_power_cut() { crash_loop --rounds "$(by_length 6 20)" --mode powercut --paging-budget 1MiB; }
+stage_kill_two_loops() { crash_loop --rounds "$(by_length 8 15)" --loops 2 --paging-budget 1MiB; }
+stage_power_cut_xfs() { crash_loop --rounds "$(by_length 4 10)" --mode powercut --fs xfs --loops 2; }
+stage_power_cut_declares() { crash_loop --rounds 100 --declares; }
+stage_kill_streams() { crash_loop --rounds "$(by_length 5 30)" --streams; }
+stage_power_cut_streams() { crash_loop --rounds "$(by_length 5 30)" --streams --mode powercut --loops 2; }
+stage_power_cut_mqtt() { crash_loop --rounds "$(by_length 8 40)" --mqtt --mode powercut --loops 2; }
+stage_cluster_faults() {
+  crash_tests ../cluster/fault_loop.py --seed "$(seed)" --faults "$(by_length 26 130)" --election-timeout 600ms
+}
+stage_damage() { crash_tests damage.py --seed "$(seed)" --trials "$(by_length 6 30)" --verify --paging-budget 1MiB; }
 stage_disk_faults() { crash_tests disk_faults.py; }
 stage_containers() { crash_tests containers.py; }
 stage_deep_queue() { crash_tests deep_queue.py --messages 1000000; }
-stage_kill_long() { crash_tests crash_loop.py --rounds 60; }
+stage_kill_long() { crash_loop --rounds 60; }
 stage_build_debug() { build debug leveret leveret-bench; }
 stage_build_asan() { build asan all; }
 stage_unit_asan() { sanitized_unit_tests asan; }
