@@ -45,6 +45,7 @@ class KeptDeadLetters {
   void retry_at_once(MonotonicMs now, Effects* effects);
   MonotonicMs retry_at() const { return retry_at_; }
 
+  const std::map<std::uint64_t, Letter>& by_seq() const { return letters_; }
   std::size_t size() const { return letters_.size(); }
   std::uint64_t body_bytes() const { return body_bytes_; }
   // Calls visit(Entry&) for each.

@@ -230,6 +230,14 @@ class MessageQueue {
   Look look(Cursor* cursor, std::size_t most) const;
   std::vector<Entry> still_ready(PageNumber number, MessageSeq after,
                                  std::vector<LoadedMessage> messages) const;
+  // The seqs of the unacked messages and the kept dead letters, in no order.
+  std::vector<MessageSeq> held_seqs() const;
+  struct HeldEntry {
+    Entry entry;
+    bool is_dead = false;  // It waits to be dead-lettered. Otherwise a client has it unacked.
+  };
+  // Returns nothing if the message is no longer among held_seqs().
+  std::optional<HeldEntry> look_at_held(MessageSeq seq) const;
   // Drops a message that a look has shown, wherever it is now. False: it is not ready any more.
   // `moved`: another queue has a copy, so the message does not count as purged.
   bool remove(const Entry& shown, Effects* effects, bool moved = false);

@@ -84,6 +84,27 @@ void MessageQueue::add_loose_entries(const Page& page, MessageSeq after,
   std::ranges::sort(*entries, {}, &Entry::seq);
 }
 
+std::vector<MessageSeq> MessageQueue::held_seqs() const {
+  std::vector<MessageSeq> seqs;
+  seqs.reserve(unacked_.size() + dead_.size());
+  for (const auto& held : unacked_) seqs.push_back(held.second.entry.seq);
+  for (const auto& letter : dead_.by_seq()) seqs.push_back(letter.second.entry.seq);
+  return seqs;
+}
+
+std::optional<MessageQueue::HeldEntry> MessageQueue::look_at_held(MessageSeq seq) const {
+  HeldEntry held;
+  if (const auto at = unacked_.find(seq.value); at != unacked_.end()) {
+    held = {at->second.entry, at->second.consumer == HeldDeaths::kHolder};
+  } else if (const auto letter = dead_.by_seq().find(seq.value); letter != dead_.by_seq().end()) {
+    held = {letter->second.entry, true};
+  } else {
+    return std::nullopt;
+  }
+  if (held.entry.redelivered) held.entry.message = without_retry_time(held.entry.message);
+  return held;
+}
+
 bool MessageQueue::remove(const Entry& shown, Effects* effects, bool moved) {
   std::optional<Entry> entry = ready_.take(shown.seq, shown.message->priority());
   if (!entry) entry = paged_.take(shown);
