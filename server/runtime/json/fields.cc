@@ -94,7 +94,8 @@ std::vector<JsonFields> JsonFields::objects(std::string_view key) const {
   if (!value) return items;
   if (!value->array()) refuse_field(key, "a list");
   for (const protocol::FieldValue& item : protocol::FieldArray(value->payload)) {
-    if (!item.table()) refuse_field(key, "a list of objects");
+    const bool is_empty_list = item.array() && item.payload.empty();
+    if (!item.table() && !is_empty_list) refuse_field(key, "a list of objects");
     items.push_back(JsonFields(std::string(item.payload)));
   }
   return items;

@@ -267,8 +267,11 @@ class Inspection {
       if (!config::is_optional_plugin(plugin)) {
         others.insert(plugin);
       } else if (!plugins_of(new_).contains(plugin)) {
-        findings_.notes.push_back(fmt::format(
-            "RabbitMQ has {} enabled. Leveret has this protocol, but no listener for it.", plugin));
+        findings_.notes.push_back(
+            fmt::format("RabbitMQ has {} enabled. {}", plugin,
+                        plugin == config::kEventExchangePlugin
+                            ? "To get events in Leveret, set `event_exchange: true`."
+                            : "Leveret has this protocol, but no listener for it."));
       }
       if (plugin == "rabbitmq_mqtt") {
         findings_.notes.emplace_back("Retained MQTT messages are not moved.");

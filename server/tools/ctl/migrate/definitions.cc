@@ -136,6 +136,7 @@ std::vector<std::string> Definitions::import_changes() {
   });
   if (!objects.empty()) add_import_report(send(objects, /*dry_run=*/false), &findings);
   for (const Object& object : objects) imported_[object.queue].insert(object.section + object.json);
+  due_at_ = std::chrono::steady_clock::now() + std::chrono::seconds(5);
   return std::move(findings.problems);
 }
 

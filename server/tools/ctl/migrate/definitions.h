@@ -1,8 +1,10 @@
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/tools/ctl/migrate/findings.h"
@@ -22,6 +24,10 @@ class Definitions {
   // Imports the objects that are new or changed since the last call, so that it undoes no change
   // that was made in Leveret meanwhile. Returns the problems with those objects.
   std::vector<std::string> import_changes();
+  // Whether it is time to call import_changes() again. A large broker is asked less often.
+  bool is_due() const { return std::chrono::steady_clock::now() >= due_at_; }
+  // Sentences about what import_changes() has changed or left alone. Each is returned once.
+  std::vector<std::string> take_notes() { return std::exchange(notes_, {}); }
   // Makes the next import_changes() import this queue and its bindings again.
   void forget(const QueueName& queue);
 
@@ -43,6 +49,8 @@ class Definitions {
   const OldBroker& old_;
   const NewBroker& new_;
   std::map<QueueName, std::set<std::string>> imported_;  // section and JSON, by Object::queue
+  std::vector<std::string> notes_;
+  std::chrono::steady_clock::time_point due_at_;
 };
 
 }  // namespace leveret::ctl::migration

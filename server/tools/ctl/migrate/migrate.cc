@@ -106,6 +106,7 @@ class Migration {
       check_at_ = end + std::max<Time::duration>(std::chrono::seconds(1), end - now);
     }
     if (!last_check_.wait.empty()) waits.push_back(last_check_.wait);
+    for (const std::string& note : definitions_.take_notes()) console_.say("Note: " + note);
     for (const std::string& problem : mover_.late_problems()) {
       if (reported_.insert(problem).second) console_.say("Problem: " + problem);
     }

@@ -300,7 +300,8 @@ void Mover::start_shovels() {
 }
 
 void Mover::step() {
-  if (steady_clock::now() >= list_at_ && list_queues()) import_changes();
+  const bool has_new_queue = steady_clock::now() >= list_at_ && list_queues();
+  if (has_new_queue || definitions_.is_due()) import_changes();
   read_shovels();
   if (steady_clock::now() >= count_clients_at_) count_clients();
   measure_due_jobs();

@@ -29,6 +29,9 @@ class NewBroker {
   // `path` is below /api, and percent-encoded.
   JsonFields get(const std::string& path) const;
   Rows list(const std::string& path) const;
+  // Empty: the answer is 404, and `may_be_missing`.
+  std::optional<std::string> request(const char* method, const std::string& path,
+                                     const std::string& body, bool may_be_missing) const;
   // The user whom the command logs in as. Empty on the local socket.
   const std::string& user() const { return user_; }
   // Returns the report of the import.
@@ -56,9 +59,6 @@ class NewBroker {
   std::string name_for(const QueueName& id) const;
 
  private:
-  // Empty: the answer is 404, and `may_be_missing`.
-  std::optional<std::string> request(const char* method, const std::string& path,
-                                     const std::string& body, bool may_be_missing) const;
   void put_shovel(const std::string& name, const QueueName& id, const std::string& destination,
                   std::optional<std::int64_t> offset) const;
   Rows own_rows(const std::string& path) const;

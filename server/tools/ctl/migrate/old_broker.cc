@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <fmt/format.h>
+#include <set>
 #include <stdexcept>
 #include <thread>
 #include <utility>
@@ -44,7 +45,7 @@ OldBroker::OldBroker(const Settings& settings)
   amqp_ = settings.amqp ? *settings.amqp : find_amqp_url();
 }
 
-std::string OldBroker::fetch_json(const std::string& path) const {
+std::string OldBroker::fetch_json(const std::string& path, int expected_status) const {
   constexpr std::uint64_t kAnswerBytesMax = 1U << 30;
   const Url& url = settings_.management;
   server::HttpRequest request;
@@ -62,7 +63,8 @@ std::string OldBroker::fetch_json(const std::string& path) const {
                               "that the user has the tag administrator.",
                               url.shown(), *url.user));
   }
-  if (response.status != 200 || !response.header("content-type").starts_with("application/json")) {
+  if (std::cmp_not_equal(response.status, expected_status) ||
+      !response.header("content-type").starts_with("application/json")) {
     throw Outage(
         fmt::format("{}/api/{} answers with status {} and no data. Check that the URL is "
                     "that of RabbitMQ's management API.",
@@ -98,9 +100,42 @@ Url OldBroker::find_amqp_url() const {
     url.port = static_cast<std::uint16_t>(listener.count_or("port", 0, UINT16_MAX));
     return url;
   }
-  throw Failure(EX_USAGE, fmt::format("RabbitMQ has no AMQP listener {} TLS. Give its AMQP address "
-                                      "with --amqp-url {}://HOST:PORT.",
-                                      secure ? "with" : "without", secure ? "amqp" : "amqps"));
+  if (const auto port =
+          overview_.objects("listeners").empty() ? probe_amqp_port(secure) : std::nullopt) {
+    url.port = *port;
+    return url;
+  }
+  throw Failure(EX_USAGE,
+                fmt::format("Cannot find RabbitMQ's AMQP listener {} TLS. Give its address "
+                            "with --amqp-url {}://HOST:PORT.",
+                            secure ? "with" : "without", secure ? "amqp" : "amqps"));
+}
+
+// A failed health check lists the node's ports, but not which protocol each of them has.
+std::optional<std::uint16_t> OldBroker::probe_amqp_port(bool secure) const {
+  const Url& url = settings_.management;
+  const JsonFields check = JsonFields::parse(fetch_json("health/checks/port-listener/1", 503));
+  std::set<std::uint16_t> ports;
+  for (const protocol::FieldValue& port : check.get("ports").items())
+    ports.insert(static_cast<std::uint16_t>(port.integer().value_or(0)));
+  ports.erase(url.port);
+  if (const std::uint16_t usual = secure ? 5671 : 5672; ports.contains(usual)) return usual;
+  const std::chrono::seconds patience = std::min(settings_.timeout, std::chrono::seconds(5));
+  for (const std::uint16_t port : ports) {
+    try {
+      // The password is sent only to a listener that has answered in AMQP.
+      server::AmqpClient::Greeting greeting{settings_.vhost.value_or("/"), connection_name_};
+      greeting.response = '\0' + *url.user + '\0' + url.password;
+      server::ClientStream stream(url.host, port, secure ? tls_ : nullptr, {patience});
+      server::AmqpClient(std::move(stream), greeting).try_close(patience);
+      return port;
+    } catch (const server::AmqpRefusal&) {
+      return port;
+    } catch (const std::runtime_error&) {
+      // The listener has another protocol.
+    }
+  }
+  return std::nullopt;
 }
 
 std::string OldBroker::shovel_uri(const std::string& vhost) const {

@@ -64,8 +64,10 @@ class OldBroker {
   void disconnect();
 
  private:
-  std::string fetch_json(const std::string& path) const;
+  std::string fetch_json(const std::string& path, int expected_status = 200) const;
   Url find_amqp_url() const;
+  // For a broker whose overview names no listeners. Empty: no listener answers in AMQP.
+  std::optional<std::uint16_t> probe_amqp_port(bool secure) const;
   // Opens the vhost's connection if necessary, and drops it if work() throws.
   void use(const std::string& vhost, const std::function<void(server::AmqpClient&)>& work);
 
