@@ -151,6 +151,14 @@ struct MessageStamps {
   bool any() const { return timestamp != Mode::kOff || node != Mode::kOff; }
 };
 
+// The bounds on the discarded messages that the broker keeps.
+struct DiscardedSettings {
+  std::uint64_t max_bytes = 0;  // of all vhosts together; 0: nothing is kept
+  std::int64_t max_age_ms = 0;  // 0: no limit
+
+  bool operator==(const DiscardedSettings&) const = default;
+};
+
 // Everything about this process, as opposed to what it serves (Definitions).
 struct Settings {
   std::vector<Listener> listeners;  // empty: the default listener
@@ -179,6 +187,7 @@ struct Settings {
   std::string cluster_name = {};        // of a rabbitmq.conf
   MessageStamps stamps = {};
   std::vector<IpNetwork> trusted_proxies = {};  // may send a PROXY header; empty: all
+  DiscardedSettings discarded = {};
 };
 
 }  // namespace leveret::config

@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "config/model/discard_reasons.h"
 #include "exchange/destination_set.h"
 #include "exchange/exchange_type.h"
 #include "exchange/matcher.h"
@@ -44,6 +45,7 @@ class Exchange : public RefCounted {
   SharedString name;
   // A message that matches no binding here is normal, and not a sign of a mistake.
   bool is_filter = false;
+  config::DiscardReasons expected_discards;
 };
 
 inline void intrusive_ptr_add_ref(const Exchange* exchange) {
@@ -93,6 +95,9 @@ struct RouteTables {
   std::size_t slip_exchanges = 0;
   // The vhost flag `tracing`. It is here so that a change of it ends all cached routes.
   bool tracing = false;
+  // The broker's own queue leveret.discarded. It is not among `queues`.
+  std::optional<QueueId> discarded_queue;
+  config::DiscardReasons expected_at_default_exchange;
 
   // Null if there is none of that name.
   const Exchange* find_exchange(std::string_view name) const;

@@ -73,6 +73,8 @@ struct QueueSettings {
   bool delays = false;
   // The expiration property of messages has no effect. No argument asks for it.
   bool ignores_expiration = false;
+  // It is the broker's own queue leveret.discarded. No argument asks for it.
+  bool holds_discards = false;
   DiscardReasons expected_discards;  // set by policies only
   // Of streams, for which max_length_bytes is the size of their files.
   std::optional<std::int64_t> max_age_ms;
