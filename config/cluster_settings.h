@@ -48,6 +48,8 @@ struct ClusterSettings {
   std::int64_t election_timeout_ms = 300;
   std::string preferred = {};   // the node that should lead; empty: any
   bool proxies_clients = true;  // else only the leader has its ports open
+  // How much of transient messages a planned handover keeps; empty: it follows the memory.
+  std::optional<std::uint64_t> handover_limit_bytes = {};
 };
 
 }  // namespace leveret::config

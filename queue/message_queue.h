@@ -62,6 +62,12 @@ struct QueueBalance {
   std::uint64_t discarded = 0;
 };
 
+// The messages of a queue that the store does not keep across a restart.
+struct TransientCounts {
+  std::uint64_t messages = 0;
+  std::uint64_t bytes = 0;  // as memory_of() counts them; an estimate for those in pages
+};
+
 // How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
 enum class ReturnKind : std::uint8_t {
   kFailed,    // basic.reject, or a closed channel or connection
@@ -333,6 +339,11 @@ class MessageQueue {
   void leave_journal(std::uint32_t up_to, bool rewrite, Effects* effects);
   // Of kept dead letters, roughly: they leave a journal file only for another one.
   std::uint64_t bytes_bound_to_journal();
+  // Takes time in proportion to the messages in memory.
+  TransientCounts count_transient();
+  // Passes those messages to visit() as the store would keep them, roughly oldest first, until it
+  // returns false. Blocks while `reader` reads pages, and skips what it cannot read.
+  void visit_transient(PageReader& reader, const std::function<bool(const Entry&)>& visit);
   // A kMark effect with this count is durable.
   void mark_durable(std::uint32_t count) { mark_.note_durable(count); }
   std::uint64_t last_seq() const { return last_seq_; }

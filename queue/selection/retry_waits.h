@@ -37,6 +37,10 @@ class RetryWaits {
   // Does nothing for a message that does not wait.
   void remove(std::uint64_t seq);
   bool contains(std::uint64_t seq) const { return !due_.empty() && due_.contains(seq); }
+  // Empty: the message does not wait.
+  std::optional<MonotonicMs> due_of(std::uint64_t seq) const {
+    return contains(seq) ? std::optional(due_.at(seq)) : std::nullopt;
+  }
   std::uint64_t size() const { return due_.size(); }
   // No wait ends before this time. kNever: no message waits.
   MonotonicMs next_due() const { return heap_.empty() ? kNever : heap_.front().due; }

@@ -95,6 +95,7 @@ class Selection {
   void sweep();
 
   MonotonicMs next_retry() const { return waits_.next_due(); }
+  std::optional<MonotonicMs> retry_of(MessageSeq seq) const { return waits_.due_of(seq.value); }
   void end_waits(MonotonicMs now);
 
   // Whether a consumer with credit has not looked at every message.

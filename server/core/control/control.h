@@ -54,7 +54,8 @@ struct Control {
   PolicySweep sweep{*this};
   FileOrigins origins;
   std::string event_vhost;  // has amq.rabbitmq.event; empty: none. Set before the first operation.
-  std::string default_queue_type;  // see Vhost::broker_queue_type
+  std::string default_queue_type;   // see Vhost::broker_queue_type
+  bool stores_non_durable = false;  // see non_durable.h. Set before the first operation.
   RouterTotals router_totals;
   Counts churn;                        // NodeCounts of queues
   ExchangeWatcher* watcher = nullptr;  // set before the first operation

@@ -27,6 +27,8 @@ struct ExchangeRecord {
   exchange::ExchangeSpec spec;
   bool durable = false;
   bool auto_delete = false;
+  bool has_row = false;   // in the database, although it is not durable; see non_durable.h
+  bool was_used = false;  // see non_durable.h
   // The argument's own alternate exchange; spec holds what is in force.
   std::optional<std::string> alternate_argument;
   config::EffectivePolicy policy;
@@ -52,6 +54,7 @@ struct QueueRecord {
   config::Origin origin = config::Origin::kClient;
   bool is_legacy = false;          // see QueueFlags::knows_redelivery_arguments
   bool logged_difference = false;  // a declaration of a legacy queue had other arguments
+  bool was_used = false;           // see non_durable.h
   bool deleting = false;
   bool leaving = false;  // a delay queue or a key queue whose exchange has gone
   std::vector<std::function<void()>> after_delete;

@@ -89,6 +89,12 @@ class HomeQueues {
   void check_lease() {
     if (lease_until_ != nullptr && !lease_expired_ && !has_lease()) hold_for_lease();
   }
+  // From now on, no queue delivers a message or runs its timer. REQUIRES: the loops are stopping.
+  void freeze() {
+    is_frozen_ = true;
+    hold_for_lease();
+  }
+  bool is_frozen() const { return is_frozen_; }
 
   // For the hosts.
 
@@ -120,6 +126,7 @@ class HomeQueues {
   DuplicateConfirms duplicate_confirms_{loop_};
   const std::atomic<MonotonicMs>* lease_until_ = nullptr;  // null: there is no cluster
   bool lease_expired_ = false;
+  bool is_frozen_ = false;
   TotalsByType totals_;
   LossRegister* losses_ = nullptr;
   DiscardTally of_deleted_queues_;

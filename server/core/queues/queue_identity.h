@@ -17,8 +17,8 @@ struct QueueIdentity {
   bool auto_delete = false;
   // The only connection that may use the queue; 0 if any may.
   ConnectionId exclusive_owner;
-  // Identifies the queue in the store. It is 0 for a transient or exclusive queue, of which nothing
-  // is stored.
+  // Identifies the queue in the store. It is 0 if nothing of the queue is ever stored: for an
+  // exclusive queue, and for a non-durable one outside a cluster.
   std::uint64_t store_id = 0;
 
   // Returns an error with the text "queue 'NAME' in vhost 'VHOST' " and then `problem`.

@@ -54,6 +54,8 @@ struct Status {
   std::uint64_t log_bytes = 0;
   std::vector<PeerStatus> peers;  // in a cluster, this includes the node itself
   std::string preferred = {};     // cluster.prefer of this node
+  // On the leader: why it does not hand over to the preferred node, or empty.
+  std::string preferred_waits = {};
 };
 
 }  // namespace leveret::replication
