@@ -84,6 +84,9 @@ class ClientContext {
   // shovel.
   const std::string& fixed_queue() const { return fixed_queue_; }
   void set_fixed_queue(const std::string& queue) { fixed_queue_ = queue; }
+  // Whether the fixed queue also stores transient messages. Their properties do not change.
+  bool stores_transient() const { return stores_transient_; }
+  void set_stores_transient(bool stores) { stores_transient_ = stores; }
   // MQTT's client id, for {client_id} in topic permissions. To be set before open_vhost().
   const std::string& client_id() const { return client_id_; }
   void set_client_id(std::string id) { client_id_ = std::move(id); }
@@ -142,6 +145,7 @@ class ClientContext {
   std::shared_ptr<std::atomic<std::int64_t>> user_channels_;
   std::int64_t channels_max_ = -1;
   bool may_impersonate_ = false;
+  bool stores_transient_ = false;
   // The name for the next server-named queue. It is kept while the auth service is asked about it.
   std::string drawn_queue_name_;
 };

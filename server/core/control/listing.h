@@ -52,6 +52,7 @@ struct ListedQueue {
   ConnectionId exclusive_owner;  // 0: none
   config::EffectivePolicy policy;
   config::QueueSettings settings;
+  std::uint64_t store_id = 0;  // 0: not stored
 };
 
 struct ListedBinding : exchange::Binding {
