@@ -37,13 +37,16 @@ Alarms::Alarms(Loop& loop, const config::Limits& limits, queue::store::Disk& dis
   set_limits(limits);
 }
 
+std::uint64_t Alarms::disk_limit_of(const config::Limits& limits) {
+  if (!limits.disk_free_relative) return limits.disk_free_limit;
+  const auto memory = static_cast<double>(available_memory());
+  return static_cast<std::uint64_t>(*limits.disk_free_relative * memory);
+}
+
 void Alarms::set_limits(const config::Limits& limits) {
   loop_.assert_home();
-  const auto memory = static_cast<double>(available_memory());
   memory_limit_ = plan_memory(limits, available_memory()).watermark;
-  disk_space_.set_limit(limits.disk_free_relative
-                            ? static_cast<std::uint64_t>(*limits.disk_free_relative * memory)
-                            : limits.disk_free_limit);
+  disk_space_.set_limit(disk_limit_of(limits));
 }
 
 void Alarms::start() {

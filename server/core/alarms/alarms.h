@@ -37,6 +37,9 @@ class Alarms {
   Alarms(Loop& loop, const config::Limits& limits, queue::store::Disk& disk, OnChange on_change,
          FindLowDisks find_low_disks);
 
+  // Returns limits.disk_free_limit in bytes. Any thread.
+  static std::uint64_t disk_limit_of(const config::Limits& limits);
+
   void start();
   void set_limits(const config::Limits& limits);
   // The message store has no space for what publishers send: as if the disk were low on space.

@@ -28,6 +28,17 @@ struct PeerStatus {
   // The top-level keys in which its configuration file differs from the leader's.
   std::vector<std::string> differing_keys = {};
   std::string damage = {};  // a sentence on what is wrong with its files, or empty
+  bool has_disk_alarm = false;
+  bool has_lost_data = false;  // a node of this name runs with an empty data directory
+  // The address in its own configuration, if it does not answer there and `address` is another one.
+  std::string failing_address = {};
+};
+
+// A node that uses the cluster's name and secret, but is not a member.
+struct Outsider {
+  std::string name;
+  std::string address;
+  bool has_other_data = false;  // it belongs to another cluster; otherwise it waits to be added
 };
 
 // The replication status of this process. The default values describe a single broker.
