@@ -51,6 +51,7 @@ struct ConsumerGroup {
   std::size_t consumers = 0;
   boost::intrusive::list<QueueConsumer> ready;  // Those with credit, the next one first.
   Scan scan;                                    // Used only while the queue has a Selection.
+  Scan refused_tickets;    // As `scan`, for FairDelivery: it counts tickets instead of seqs.
   std::uint64_t turn = 0;  // Within a priority, the lowest is offered a message first.
   // The group's part in the shared scan. Only the ScanSet changes it.
   struct Sharing {

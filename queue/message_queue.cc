@@ -360,7 +360,7 @@ std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now,
   MessageRef message =
       fitted(next->redelivered ? without_retry_time(next->message) : next->message, frame_max);
   if (message == nullptr) return Got{.seq = next->seq, .message = next->message, .withheld = true};
-  Entry entry = selection_ ? selection_->take(found) : ready_.pop_front();
+  Entry entry = selection_ ? selection_->take(found, now) : ready_.pop_front();
   Got got{entry.seq,     std::move(message), entry.redelivered, entry.delivery_count,
           ready_.size(), entry.appended};
   if (entry.appended) mark_.note_delivered(entry.seq.value);

@@ -6,12 +6,12 @@
 
 #include "queue/message_queue.h"
 
-// How a queue delivers if it has selective consumers, message groups or delayed retries.
+// How a queue delivers if it has selective consumers, message groups, delayed retries or a rate.
 namespace leveret::queue {
 
 bool MessageQueue::needs_selection() const {
   const auto has_selector = [](const auto& group) { return group->selector != nullptr; };
-  return settings_.group_by || has_retries(settings_) ||
+  return settings_.group_by || has_retries(settings_) || settings_.delivery_rate ||
          std::ranges::any_of(consumers_.groups(), has_selector);
 }
 
@@ -34,6 +34,7 @@ void MessageQueue::apply_selection_settings(bool groups_changed, MonotonicMs now
   }
   if (groups_changed) selection_->regroup(unacked_in_groups());
   if (!has_retries(settings_)) selection_->cancel_retries();
+  selection_->apply_limits();
 }
 
 Selection::Unacked MessageQueue::unacked_in_groups() const {
@@ -59,6 +60,7 @@ QueueConsumer* MessageQueue::offer(const Entry& entry, bool unwritten, Effects* 
   if (!held_back_) expire(now, effects);
   if (held_back_ && now > held_back_until_) end_hold(now, effects);
   if (settings_.implicit_priorities != ready_.has_implicit_priorities()) review_priorities();
+  selection_->note_published(entry);
   if (on_hold_ || (unwritten && stores(*entry.message))) return nullptr;
   if (!ready_.empty() || needs_selection()) return selection_->offer(entry);
   selection_.reset();
@@ -73,7 +75,8 @@ void MessageQueue::hold_back_for_scans(MonotonicMs now) {
   const bool is_behind = selection_->is_behind();
   if (is_behind) selection_->wake_up();
   if (!held_back_) held_back_until_ = now + kHoldMaxMs;
-  held_back_ = is_behind && paged_.count() == 0;
+  // At a limited rate, consumers are not about to take a backlog, whatever their credit.
+  held_back_ = is_behind && paged_.count() == 0 && (!settings_.delivery_rate || ready_.empty());
 }
 
 void MessageQueue::end_hold(MonotonicMs now, Effects* effects) {
@@ -93,7 +96,7 @@ bool MessageQueue::pump_selected(MonotonicMs now, std::size_t budget, Effects* e
         mark_.request(kEverything, last_seq_, effects);
       return false;
     }
-    Entry entry = selection_->take(found);
+    Entry entry = selection_->take(found, now);
     deliver(consumers_.next_of(*found.group), std::move(entry), effects);
   }
   if (held_back_) end_hold(now, effects);

@@ -71,7 +71,8 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
     }
     std::optional<MonotonicMs> due;
     if (selection_) {
-      const auto delay = retry_delay(settings_, kind == ReturnKind::kFailed, entry.delivery_count);
+      const auto delay = retry_delay(settings_, kind == ReturnKind::kFailed, entry.delivery_count,
+                                     seq.value + static_cast<std::uint64_t>(now));
       if (delay > 0) due = now + delay;
       if (due && entry.appended) write_retry_time(entry, *due);
     }
@@ -113,7 +114,8 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   const bool ttl_changed = settings.message_ttl_ms != settings_.message_ttl_ms;
   // As in RabbitMQ, a queue that was idle before has all of its new time.
   if (settings.expires_ms != settings_.expires_ms) last_used_ = now;
-  const bool groups_changed = settings.group_by != settings_.group_by;
+  const bool groups_changed = settings.group_by != settings_.group_by ||
+                              settings.groups_take_turns() != settings_.groups_take_turns();
   const bool deduplication_changed = settings.deduplicates != settings_.deduplicates;
   settings_ = settings;
   consumers_.set_queue_paused(settings_.paused);
@@ -255,8 +257,8 @@ std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
   if (next) next = std::max(*next, expires_next_at_);
   next = held_deaths_ ? held_deaths_->retry_at : paged_.next_look(next);
   if (dead_.retry_at() != kNever) next = std::min(next.value_or(kNever), dead_.retry_at());
-  if (selection_ && selection_->next_retry() != kNever)
-    next = std::min(next.value_or(kNever), selection_->next_retry());
+  if (selection_ && selection_->next_wait_end() != kNever)
+    next = std::min(next.value_or(kNever), selection_->next_wait_end());
   if (settings_.expires_ms && consumers_.empty()) {
     const MonotonicMs unused_at = last_used_ + *settings_.expires_ms;
     next = next ? std::min(*next, unused_at) : unused_at;

@@ -34,6 +34,8 @@ inline constexpr std::int64_t kExpiryMaxMs = 315360000000;
 
 // Which returned messages wait before they are delivered again: x-delayed-retry-type.
 enum class RetryType : std::uint8_t { kDisabled, kAll, kFailed, kReturned };
+// How the wait grows with the delivery count: x-delayed-retry-backoff.
+enum class RetryBackoff : std::uint8_t { kLinear, kExponential };
 
 // What steers a queue, from its arguments, its policy and its operator policy (see policy.h for the
 // precedence). One value that a policy change replaces whole on a live queue.
@@ -63,6 +65,10 @@ struct QueueSettings {
   std::optional<std::int64_t> consumer_timeout_ms;
   // x-group-by: a field as rules name it. Messages with the same value are delivered one at a time.
   std::optional<std::string> group_by;
+  // With this, groups take turns, and each may have so many unacked messages. 0: any number.
+  std::optional<std::uint64_t> group_concurrency;
+  std::optional<double> delivery_rate;  // Messages per second, greater than 0.
+  std::optional<RetryBackoff> retry_backoff;
   std::optional<RetryType> retry_type;
   std::optional<std::int64_t> retry_min_ms;
   std::optional<std::int64_t> retry_max_ms;
@@ -88,6 +94,10 @@ struct QueueSettings {
     return dead_letter_strategy == DeadLetterStrategy::kAtLeastOnce && dead_letter_exchange &&
            overflow == Overflow::kRejectPublish;
   }
+
+  bool groups_take_turns() const { return group_by && group_concurrency; }
+  // Whether a group's unacked messages can block its other ones.
+  bool limits_groups() const { return group_by && group_concurrency.value_or(1) > 0; }
 
   // Whether a message's fate depends on its delivery count, which must then survive a restart.
   bool uses_delivery_count() const {

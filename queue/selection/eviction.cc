@@ -19,9 +19,10 @@ Eviction::Eviction(ReadyList& ready, PagedMessages& paged, std::size_t level, st
   std::ranges::sort(pins_, {}, &Pin::seq);
 }
 
-std::uint64_t Eviction::unload_pages() {
+std::uint64_t Eviction::unload_pages(std::uint64_t bytes) {
   std::uint64_t freed = 0;
   for (const Page* page : paged_.unchanged_pages(level_)) {
+    if (freed >= bytes) break;
     const auto pin = std::ranges::lower_bound(pins_, page->alive.first(), {}, &Pin::seq);
     if (pin == pins_.end() || pin->seq > page->alive.last()) freed += paged_.unload(page->number);
   }

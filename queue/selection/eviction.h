@@ -24,8 +24,8 @@ class Eviction {
   Eviction(ReadyList& ready, PagedMessages& paged, std::size_t level, std::vector<Pin> pins);
 
   // Drops the copies in memory of pages that a scan has read and not changed. This writes nothing.
-  // Returns the bytes that it has freed.
-  std::uint64_t unload_pages();
+  // Stops when it has freed `bytes`. Returns the bytes that it has freed.
+  std::uint64_t unload_pages(std::uint64_t bytes = UINT64_MAX);
   // Frees about `bytes`, the cheapest way first. Returns the bytes that it has freed.
   std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes, Effects* effects);
 

@@ -1,6 +1,7 @@
 #include "queue/selection/retry_waits.h"
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 #include <string_view>
 
@@ -39,6 +40,19 @@ MessageRef replace_retry_time(const Message& message, std::optional<MonotonicMs>
   return editor.build({.verified_sender = message.has_verified_sender()});
 }
 
+// The jitter adds up to a quarter. Near the maximum it subtracts instead, so that the waits of
+// messages that failed together still differ.
+MonotonicMs exponential_retry_delay(MonotonicMs shortest, MonotonicMs longest, MonotonicMs attempt,
+                                    std::uint64_t seed) {
+  MonotonicMs wait = shortest;
+  for (; attempt > 1 && wait < longest; --attempt) wait *= 2;
+  const MonotonicMs high = std::min(wait + wait / 4, longest);
+  const MonotonicMs low = std::max(shortest, high - high / 5);
+  // Multiples of the golden ratio spread consecutive seeds evenly between 0 and 1.
+  const double fraction = std::ldexp(static_cast<double>(seed * 0x9e3779b97f4a7c15U), -64);
+  return low + std::llround(fraction * static_cast<double>(high - low));
+}
+
 }  // namespace
 
 MonotonicMs longest_retry_delay(const config::QueueSettings& settings) {
@@ -47,13 +61,15 @@ MonotonicMs longest_retry_delay(const config::QueueSettings& settings) {
 }
 
 MonotonicMs retry_delay(const config::QueueSettings& settings, bool failed,
-                        std::uint32_t delivery_count) {
+                        std::uint32_t delivery_count, std::uint64_t seed) {
   using config::RetryType;
   if (!has_retries(settings)) return 0;
   if (settings.retry_type == (failed ? RetryType::kReturned : RetryType::kFailed)) return 0;
   const MonotonicMs longest = longest_retry_delay(settings);
   const MonotonicMs step = settings.retry_min_ms.value_or(0);
   const MonotonicMs steps = std::max<std::uint32_t>(delivery_count, 1);
+  if (settings.retry_backoff == config::RetryBackoff::kExponential)
+    return exponential_retry_delay(std::min(step, longest), longest, steps, seed);
   return step > longest / steps ? longest : step * steps;
 }
 

@@ -17,9 +17,10 @@ inline bool has_retries(const config::QueueSettings& settings) {
 }
 
 // How long a returned message waits, in milliseconds; 0: not at all. `failed` is true for a
-// rejection or a lost consumer, and false for basic.nack.
+// rejection or a lost consumer, and false for basic.nack. `seed` decides the jitter of an
+// exponential wait.
 MonotonicMs retry_delay(const config::QueueSettings& settings, bool failed,
-                        std::uint32_t delivery_count);
+                        std::uint32_t delivery_count, std::uint64_t seed);
 // The longest result of retry_delay().
 MonotonicMs longest_retry_delay(const config::QueueSettings& settings);
 

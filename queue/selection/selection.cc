@@ -4,6 +4,7 @@
 
 #include "config/model/redelivery_keys.h"
 #include "protocol/base/assert.h"
+#include "queue/selection/fair_delivery.h"
 #include "queue/selection/scan_set.h"
 
 namespace leveret::queue {
@@ -28,6 +29,7 @@ Selection::Selection(Parts parts, const Unacked& unacked, MonotonicMs now)
       started_at_(now),
       scans_(std::make_unique<ScanSet>(parts_.consumers)) {
   regroup(unacked);
+  apply_limits();
 }
 
 Selection::~Selection() = default;
@@ -38,16 +40,27 @@ void Selection::regroup(const Unacked& unacked) {
   groups_ = {};
   ungrouped_ = 0;
   fields_ = nullptr;
-  if (group_field_) {
+  involved_.clear();
+  fair_.reset();
+  if (group_field_ && parts_.settings.groups_take_turns()) {
+    fair_ = std::make_unique<FairDelivery>(*this, unacked);
+  } else if (group_field_) {
     for (const Entry* entry : unacked) add_to_group(*entry);
   }
   grouped_up_to_ = 0;
   restart_scans();
 }
 
+void Selection::apply_limits() {
+  if (fair_) fair_->turns().set_limit(*parts_.settings.group_concurrency);
+  pace_.set_rate(parts_.settings.delivery_rate);
+  wake_up_ = true;
+}
+
 void Selection::cancel_retries() {
   if (std::exchange(waits_, {}).size() == 0) return;
   waits_cancelled_ = true;
+  if (fair_) fair_->sweep();
   restart_scans();
 }
 
@@ -57,14 +70,27 @@ void Selection::restart_scans() {
   wake_up_ = true;
 }
 
+void Selection::note_published(const Entry& entry) {
+  fields_ = nullptr;
+  if (fair_) fair_->note_published(entry);
+}
+
 QueueConsumer* Selection::offer(const Entry& entry) {
+  lags_ = true;
+  if (!pace_.allows(entry.published_at)) return nullptr;
+  ConsumerSet::Group* taker = fair_ ? fair_->offer(entry) : offer_to_scans(entry);
+  if (taker == nullptr) return nullptr;
+  pace_.note_delivery(entry.published_at);
+  return &parts_.consumers.next_of(*taker);
+}
+
+ConsumerSet::Group* Selection::offer_to_scans(const Entry& entry) {
   const std::uint64_t seq = entry.seq.value;
   if (parts_.ready.empty()) {
     for (ConsumerSet::Group* group : scans_->listed()) group->scan.pass_all(seq - 1);
     if (Scan* shared = scans_->shared()) shared->pass_all(seq - 1);
   }
   scans_->refresh(seq - 1);
-  fields_ = nullptr;
   searchers_.clear();
   Scan* shared = scans_->shared();
   const bool uses_index = shared != nullptr && shared->has_seen_all(seq - 1);
@@ -74,7 +100,6 @@ QueueConsumer* Selection::offer(const Entry& entry) {
     searchers_.push_back({&group->scan, group});
     can_take |= has_credit(*group);
   }
-  lags_ = true;
   if (!can_take || !has_time()) return nullptr;
 
   // A scan that has seen all messages has also added them to their groups.
@@ -86,7 +111,7 @@ QueueConsumer* Selection::offer(const Entry& entry) {
   }
   if (uses_index) shared->pass_all(seq);
   update_lag();
-  return taker == nullptr ? nullptr : &parts_.consumers.next_of(*taker);
+  return taker;
 }
 
 ConsumerSet::Group* Selection::choose_taker(const Entry& entry) {
@@ -126,6 +151,10 @@ void Selection::sort_by_turn(std::vector<Searcher>* searchers) {
 }
 
 Selection::Found Selection::find_for_consumers(MonotonicMs now, Effects* effects) {
+  fields_ = nullptr;
+  if (fair_ && (!has_time() || !fair_->index_backlog(now, effects))) return {.pending = true};
+  if (!pace_.allows(now)) return {};
+  if (fair_) return fair_->find_for_consumers(now, effects);
   scans_->merge_if_cheaper(parts_.ready.size(), parts_.paged.count() > 0);
   scans_->refresh(parts_.last_seq);
   searchers_.clear();
@@ -141,12 +170,15 @@ Selection::Found Selection::find_for_consumers(MonotonicMs now, Effects* effects
 }
 
 Selection::Found Selection::find_for_get(MonotonicMs now, Effects* effects) {
+  fields_ = nullptr;
+  if (!pace_.allows(now)) return {};
+  if (fair_ && !fair_->index_backlog(now, effects)) return {.pending = true};
+  if (fair_) return fair_->find_for_get(now, effects);
   searchers_.assign({{&get_scan_, nullptr}});
   return search(now, effects);
 }
 
 Selection::Found Selection::search(MonotonicMs now, Effects* effects) {
-  fields_ = nullptr;
   has_suspended_ = false;
   for (std::size_t level = parts_.ready.highest() + 1; level-- > 0;) {
     if (parts_.ready.size(level) == 0) continue;
@@ -246,7 +278,9 @@ void Selection::suspend_involved() {
   searchers_.erase(kept, searchers_.end());
 }
 
-Entry Selection::take(const Found& found) {
+Entry Selection::take(const Found& found, MonotonicMs now) {
+  pace_.note_delivery(now);
+  if (fair_) fair_->take(*found.entry, now);
   const MessageSeq seq = found.entry->seq;
   pass_involved(parts_.ready.level_of(*found.entry->message), seq.value);
   std::optional<Entry> entry = parts_.ready.take(seq, found.entry->message->priority());
@@ -284,6 +318,7 @@ bool Selection::group_before(std::uint64_t seq, Effects* effects) {
     }
     if (oldest.entry != nullptr) {
       add_to_group(*oldest.entry);
+      if (fair_ && fair_->is_index_full()) return false;
     } else if (!fetch(oldest_level, oldest.page, effects)) {
       return false;
     }
@@ -295,7 +330,8 @@ bool Selection::add_to_group(const Entry& entry) {
   grouped_up_to_ = entry.seq.value;
   const std::optional<GroupKey> key = key_of(entry);
   if (!key) ++ungrouped_;
-  return !key || groups_.add(*key, place_of(entry));
+  if (fair_) fair_->turns().add(key, place_of(entry));
+  return fair_ || !key || groups_.add(*key, place_of(entry));
 }
 
 void Selection::note_restored(const Entry& entry, MonotonicMs now) {
@@ -357,26 +393,6 @@ std::optional<GroupKey> Selection::key_of(const Entry& entry) {
   return group_key(group_value(entry));
 }
 
-std::optional<std::string> Selection::group_name_of(const Entry* entry) {
-  if (entry == nullptr || !group_field_) return std::nullopt;
-  fields_ = nullptr;
-  return group_name(group_value(*entry));
-}
-
-std::optional<std::string> Selection::group_of_unacked(MessageSeq seq) {
-  return group_name_of(parts_.find_unacked(seq.value));
-}
-
-std::optional<BlockedGroup> Selection::most_blocked_group() {
-  const auto backlog = groups_.longest_backlog();
-  if (!backlog) return std::nullopt;
-  const MessagePlace head = backlog->head;
-  const PagedMessages::Located ready = parts_.paged.locate(head.level, head.seq);
-  auto name = group_name_of(ready.seq == head.seq ? ready.entry : parts_.find_unacked(head.seq));
-  if (!name) return std::nullopt;
-  return BlockedGroup{std::move(*name), std::min(backlog->followers, parts_.ready.size())};
-}
-
 bool Selection::matches(const Searcher& searcher, const Entry& entry) {
   if (searcher.group == nullptr || !searcher.group->selector) return true;
   config::rule::FieldSource& fields = fields_of(entry, entry.delivery_count);
@@ -402,13 +418,14 @@ MessagePlace Selection::place_of(const Entry& entry) const {
 }
 
 void Selection::make_available(MessagePlace place) {
+  wake_up_ = true;
+  if (fair_) return fair_->turns().give_back(place.seq);
   const std::uint64_t ready = parts_.ready.size();
   for (ConsumerSet::Group* group : scans_->listed()) {
     if (!group->sharing.is_on) group->scan.look_again(place.level, place.seq, ready);
   }
   if (Scan* shared = scans_->shared()) shared->look_again(place.level, place.seq, ready);
   get_scan_.look_again(place.level, place.seq, ready);
-  wake_up_ = true;
 }
 
 void Selection::note_returned(const Entry& entry, std::optional<MonotonicMs> due) {
@@ -419,6 +436,12 @@ void Selection::note_returned(const Entry& entry, std::optional<MonotonicMs> due
 void Selection::note_removed(MessageSeq seq) {
   waits_.remove(seq.value);
   if (!group_field_) return;
+  if (fair_) {
+    fair_->turns().remove(seq.value);
+    if (fair_->turns().needs_sweep()) sweep();
+    wake_up_ |= fair_->turns().offering() > 0;
+    return;
+  }
   if (const auto head = groups_.remove(seq.value, exists_)) make_available(*head);
   // Followers that expire or are dropped would pile up behind a head that stays.
   constexpr std::uint64_t kSlack = 1024;
@@ -426,11 +449,18 @@ void Selection::note_removed(MessageSeq seq) {
 }
 
 void Selection::sweep() {
+  if (fair_) return fair_->sweep();
   for (const MessagePlace head : groups_.sweep(exists_)) make_available(head);
   unacked_followers_ = groups_.followers() - std::min(groups_.followers(), parts_.ready.size());
 }
 
+MonotonicMs Selection::next_wait_end() const {
+  return std::min({waits_.next_due(), pace_.wait_until(), fair_ ? fair_->wait_until() : kNever});
+}
+
 void Selection::end_waits(MonotonicMs now) {
+  wake_up_ |= pace_.end_wait(now);
+  wake_up_ |= fair_ && fair_->end_wait(now);
   // A million waits can end at the same time. The timer then runs again at once.
   constexpr int kWaitsAtOnce = 4096;
   for (int i = 0; i < kWaitsAtOnce; ++i) {
@@ -444,7 +474,13 @@ bool Selection::shared_is_behind() const {
   return scans_->shared_has_credit() && !scans_->shared()->has_seen_all(parts_.last_seq);
 }
 
+bool Selection::lags() const {
+  return fair_ ? fair_->lags() : lags_;
+}
+
 bool Selection::is_behind() const {
+  if (pace_.is_waiting()) return false;
+  if (fair_) return fair_->is_behind();
   if (shared_is_behind()) return true;
   return std::ranges::any_of(scans_->listed(), [this](const auto& group) {
     return has_credit(*group) && !group->scan.has_seen_all(parts_.last_seq);
@@ -478,6 +514,8 @@ std::vector<Pin> Selection::pins(std::size_t level, std::uint64_t bytes) const {
   if (parts_.settings.max_length || parts_.settings.max_length_bytes) pin(0);
   if (limit_pin_ && limit_pin_->level == level) pin(limit_pin_->seq);
   if (group_field_) pin(grouped_up_to_ + 1);
+  const std::optional<MessagePlace> awaited = fair_ ? fair_->awaited() : std::nullopt;
+  if (awaited && awaited->level == level) pin(awaited->seq);
   return found;
 }
 
@@ -492,47 +530,15 @@ std::uint64_t Selection::page_out(std::uint64_t bytes, const PageSizes& sizes,
     std::vector<Pin> kept = pins(level, kScanKeepsTimes * sizes.keep_bytes);
     // The next message of a group is often close behind its head.
     for (const Entry* entry : unacked) {
-      if (place_of(*entry).level == level)
+      if (!fair_ && place_of(*entry).level == level)
         kept.push_back({entry->seq.value, sizes.keep_bytes / kGroupKeepsPart});
     }
-    freed += Eviction(parts_.ready, parts_.paged, level, std::move(kept))
-                 .page_out(bytes - freed, sizes, effects);
+    Eviction eviction(parts_.ready, parts_.paged, level, std::move(kept));
+    // A scan has finished with the pages that it has read, but groups that take turns come back.
+    if (fair_) freed += eviction.unload_pages(bytes - freed);
+    if (freed < bytes) freed += eviction.page_out(bytes - freed, sizes, effects);
   }
   return std::min(freed, bytes);
-}
-
-SelectionCounts Selection::counts() const {
-  SelectionCounts counts{waits_.size(), groups_.size(), count_unmatched(), too_costly_, ungrouped_};
-  if (group_field_) {
-    for (const auto& consumer : parts_.consumers.all())
-      counts.auto_ack_consumers += consumer->no_ack ? 1 : 0;
-  }
-  return counts;
-}
-
-std::uint64_t Selection::count_unmatched() const {
-  std::vector<const Scan*> scans;
-  for (const auto& group : parts_.consumers.groups()) {
-    if (!parts_.consumers.is_active(*group)) continue;
-    if (!group->selector) return 0;
-    scans.push_back(&group->scan);
-  }
-  if (scans.empty()) return 0;
-  if (const Scan* shared = scans_->shared()) scans.push_back(shared);
-  const std::uint64_t ready = parts_.ready.size();
-  const auto has_seen_all = [this](const Scan* scan) {
-    return scan->has_seen_all(parts_.last_seq);
-  };
-  if (std::ranges::all_of(scans, has_seen_all))
-    return ready - std::min(ready, waits_.size() + groups_.followers());
-  // Busy consumers have not seen everything, but they may all have passed the oldest message.
-  for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
-    const std::uint64_t oldest = parts_.paged.locate(level, 0).seq;
-    const auto has_passed = [&](const Scan* scan) { return scan->next(level) > oldest; };
-    const bool may_follow = groups_.followers() > 0 && !groups_.is_head(oldest);
-    if (!may_follow && !waits_.contains(oldest) && std::ranges::all_of(scans, has_passed)) return 1;
-  }
-  return 0;
 }
 
 }  // namespace leveret::queue

@@ -14,6 +14,7 @@
 #include "queue/effects.h"
 #include "queue/paged_messages.h"
 #include "queue/ready_list.h"
+#include "queue/selection/delivery_pace.h"
 #include "queue/selection/eviction.h"
 #include "queue/selection/message_groups.h"
 #include "queue/selection/retry_waits.h"
@@ -21,6 +22,8 @@
 #include "queue/selection/selector.h"
 
 namespace leveret::queue {
+
+class FairDelivery;
 
 // Why ready messages are not delivered.
 struct SelectionCounts {
@@ -30,7 +33,9 @@ struct SelectionCounts {
   // How often a rule has exceeded the work limit. Such a message counts as not matching.
   std::uint64_t too_costly = 0;
   std::uint64_t ungrouped = 0;           // Messages that had no key, since group_by was set.
-  std::uint64_t auto_ack_consumers = 0;  // Counted only if the queue has groups.
+  std::uint64_t auto_ack_consumers = 0;  // Counted only if the queue limits its groups.
+  bool is_paced = false;                 // The delivery rate allows no delivery at the moment.
+  bool has_free_group = false;           // Groups take turns, and one may be below its limit.
 };
 
 // The group in which the most messages are known to wait.
@@ -39,11 +44,12 @@ struct BlockedGroup {
   std::uint64_t waiting = 0;  // Behind its head, as far as scans have come.
 };
 
-// Chooses the next message of a queue that has selective consumers, message groups or delayed
-// retries. README.md in this folder explains the design.
+// Chooses the next message of a queue that has selective consumers, message groups, delayed
+// retries or a delivery rate. README.md in this folder explains the design.
 //
 // A message is available if it is ready, does not wait for a retry, and is the head of its group or
-// has none. A consumer gets the first available message that its rule matches.
+// has none. A consumer gets the first available message that its rule matches. If groups take
+// turns, FairDelivery chooses instead.
 //
 // Lifetime: a member of its MessageQueue, as is everything in Parts except the reader.
 class Selection {
@@ -65,13 +71,16 @@ class Selection {
   Selection& operator=(const Selection&) = delete;
   ~Selection();
 
-  // Must be called after group_by has changed.
+  // Must be called after group_by or groups_take_turns() has changed.
   void regroup(const Unacked& unacked);
+  // Must be called after group_concurrency or delivery_rate has changed.
+  void apply_limits();
   // Ends all waits for retries.
   void cancel_retries();
 
-  // For the newest message, before it joins the ready list. Returns the consumer that must get it
-  // at once, or null.
+  // For the newest message, before it joins the ready list.
+  void note_published(const Entry& entry);
+  // May follow note_published(). Returns the consumer that must get the message at once, or null.
   QueueConsumer* offer(const Entry& entry);
 
   struct Found {
@@ -83,7 +92,7 @@ class Selection {
   Found find_for_consumers(MonotonicMs now, Effects* effects);
   Found find_for_get(MonotonicMs now, Effects* effects);
   // Takes the result of the last search off the ready list.
-  Entry take(const Found& found);
+  Entry take(const Found& found, MonotonicMs now);
 
   // For an entry that is about to return to the ready list. It is available at `due`, or at once.
   void note_returned(const Entry& entry, std::optional<MonotonicMs> due);
@@ -94,14 +103,15 @@ class Selection {
   // Messages have left the queue without note_removed().
   void sweep();
 
-  MonotonicMs next_retry() const { return waits_.next_due(); }
+  // When end_waits() has something to do, for a retry, the rate or a page; kNever: nothing waits.
+  MonotonicMs next_wait_end() const;
   std::optional<MonotonicMs> retry_of(MessageSeq seq) const { return waits_.due_of(seq.value); }
   void end_waits(MonotonicMs now);
 
   // Whether a consumer with credit has not looked at every message.
   bool is_behind() const;
   // The same for all consumers, as of the last search or offer.
-  bool lags() const { return lags_; }
+  bool lags() const;
   // Whether a search may succeed that has failed before. Resets the answer.
   bool take_wake_up() { return std::exchange(wake_up_, false); }
   void wake_up() { wake_up_ = true; }
@@ -126,6 +136,8 @@ class Selection {
   std::optional<std::string> group_of_unacked(MessageSeq seq);
 
  private:
+  friend class FairDelivery;
+
   // A scan that takes part in the current search.
   struct Searcher {
     Scan* scan = nullptr;
@@ -133,6 +145,7 @@ class Selection {
     bool is_certain = false;              // In offer(): the index has shown that its rule matches.
   };
 
+  ConsumerSet::Group* offer_to_scans(const Entry& entry);
   // Returns the first of searchers_ that has credit and matches the newest message, or null.
   ConsumerSet::Group* choose_taker(const Entry& entry);
   // The same, but the sharing groups take part.
@@ -153,7 +166,7 @@ class Selection {
   bool is_available(const Entry& entry, MonotonicMs now);
   // Adds all messages before `seq` to their groups. False: that is not finished.
   bool group_before(std::uint64_t seq, Effects* effects);
-  // Returns false for a follower. REQUIRES: all earlier messages have been added.
+  // Returns false for a follower in groups_. REQUIRES: all earlier messages have been added.
   bool add_to_group(const Entry& entry);
   // True: the messages of the page are in memory now.
   bool fetch(std::size_t level, PageNumber page, Effects* effects);
@@ -181,6 +194,8 @@ class Selection {
   bool waits_cancelled_ = false;
   std::shared_ptr<const config::rule::Field> group_field_;  // Null: there are no groups.
   MessageGroups groups_;
+  std::unique_ptr<FairDelivery> fair_;  // If groups take turns, it replaces groups_ and the scans.
+  DeliveryPace pace_;
   std::uint64_t grouped_up_to_ = 0;  // All ready messages up to this seq are in their groups.
   // Followers that are unacked, because they were delivered before group_by was set.
   std::uint64_t unacked_followers_ = 0;

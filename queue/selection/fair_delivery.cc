@@ -1,0 +1,232 @@
+#include "queue/selection/fair_delivery.h"
+
+#include <algorithm>
+
+namespace leveret::queue {
+
+FairDelivery::FairDelivery(Selection& selection, const Selection::Unacked& unacked)
+    : selection_(selection),
+      parts_(selection.parts_),
+      turns_(parts_.ready.levels(), selection.exists_),
+      allowance_(parts_.paged.sizes()) {
+  turns_.set_limit(*parts_.settings.group_concurrency);
+  for (const auto& consumers : parts_.consumers.groups()) consumers->refused_tickets.restart_at(0);
+  for (const Entry* entry : unacked)
+    turns_.add_active(selection_.key_of(*entry), selection_.place_of(*entry));
+}
+
+bool FairDelivery::has_indexed_all() const {
+  return selection_.grouped_up_to_ >= parts_.last_seq;
+}
+
+bool FairDelivery::is_index_full() const {
+  // The size of pages follows the broker's memory.
+  constexpr std::uint64_t kPagesMax = 128;
+  constexpr std::uint64_t kBytesMax = std::uint64_t{32} << 20;
+  return turns_.bytes() >= std::min(kPagesMax * parts_.paged.sizes().page_bytes, kBytesMax);
+}
+
+void FairDelivery::note_published(const Entry& entry) {
+  const bool is_next = selection_.grouped_up_to_ + 1 == entry.seq.value;
+  if (parts_.ready.empty() || (is_next && !is_index_full())) selection_.add_to_group(entry);
+}
+
+bool FairDelivery::index_backlog(MonotonicMs now, Effects* effects) {
+  if (has_indexed_all() || is_index_full() ||
+      selection_.group_before(parts_.last_seq + 1, effects) || is_index_full()) {
+    first_pass_until_ = 0;
+    return true;
+  }
+  // The groups at the end of the backlog are still unknown. A huge one must not stop all work.
+  constexpr MonotonicMs kFirstPassWaitMs = 5000;
+  if (!first_pass_until_) first_pass_until_ = now + kFirstPassWaitMs;
+  return now >= *first_pass_until_;
+}
+
+ConsumerGroup* FairDelivery::offer(const Entry& entry) {
+  if (turns_.offering() != 1 || !list_takers() || !selection_.has_time()) return nullptr;
+  found_ = turns_.first_after(parts_.ready.level_of(*entry.message), 0);
+  if (found_ == nullptr || found_->offered.seq != entry.seq.value) return nullptr;
+  ConsumerGroup* taker = choose_taker(*found_, entry);
+  if (taker != nullptr) take(entry, entry.published_at);
+  return taker;
+}
+
+bool FairDelivery::list_takers() {
+  takers_.clear();
+  for (const auto& consumers : parts_.consumers.groups()) {
+    if (!consumers->ready.empty()) takers_.push_back(consumers.get());
+  }
+  if (takers_.size() > 1)
+    std::ranges::sort(takers_, [](const auto* a, const auto* b) { return a->comes_before(*b); });
+  return !takers_.empty();
+}
+
+FairDelivery::Found FairDelivery::find_for_consumers(MonotonicMs now, Effects* effects) {
+  return list_takers() ? search(now, effects) : Found();
+}
+
+FairDelivery::Found FairDelivery::find_for_get(MonotonicMs now, Effects* effects) {
+  takers_.clear();
+  return search(now, effects);
+}
+
+FairDelivery::Found FairDelivery::search(MonotonicMs now, Effects* effects) {
+  allowance_.refill(now);
+  while (turns_.first_parked_page() != 0 && allowance_.allows_read()) {
+    if (!unpark(effects)) break;
+  }
+  while (true) {
+    for (std::size_t level = parts_.ready.highest() + 1; level-- > 0;) {
+      const Found found = search_line(level, now, effects);
+      if (found.entry != nullptr || found.pending) return found;
+    }
+    if (turns_.first_parked_page() != 0) {
+      if (!may_exceed_allowance(now) || !unpark(effects)) return {.pending = true};
+    } else if (has_indexed_all()) {
+      return {};
+    } else {
+      const std::uint64_t indexed = selection_.grouped_up_to_;
+      selection_.group_before(parts_.last_seq + 1, effects);
+      if (selection_.grouped_up_to_ == indexed) return {.pending = true};
+    }
+  }
+}
+
+FairDelivery::Found FairDelivery::search_line(std::size_t level, MonotonicMs now,
+                                              Effects* effects) {
+  constexpr std::uint64_t kWorkPerTaker = 32;
+  while ((found_ = turns_.first_after(level, refused_up_to(level))) != nullptr) {
+    selection_.spend(kWorkPerTaker * (1 + takers_.size()));
+    const std::uint64_t seq = found_->offered.seq;
+    const PagedMessages::Located next = parts_.paged.locate(level, seq);
+    if (next.entry != nullptr) selection_.note_restored(*next.entry, now);
+    if (next.seq != seq) {
+      turns_.remove(seq);
+    } else if (selection_.waits_.contains(seq)) {
+      // Its wait began before the groups were formed.
+      turns_.serve(*found_);
+    } else if (next.entry == nullptr) {
+      if (!read_or_park(*found_, next.page, effects)) return {.pending = true};
+    } else if (takers_.empty()) {
+      return {next.entry};
+    } else if (ConsumerGroup* taker = choose_taker(*found_, *next.entry)) {
+      return {next.entry, taker};
+    }
+    if (!selection_.has_time()) return {.pending = true};
+  }
+  return {};
+}
+
+std::uint64_t FairDelivery::refused_up_to(std::size_t level) const {
+  std::uint64_t ticket = takers_.empty() ? 0 : UINT64_MAX;
+  for (const ConsumerGroup* taker : takers_)
+    ticket = std::min(ticket, taker->refused_tickets.cursor(level));
+  return ticket;
+}
+
+ConsumerGroup* FairDelivery::choose_taker(const GroupTurns::Group& group, const Entry& entry) {
+  const std::size_t level = group.offered.level;
+  for (ConsumerGroup* taker : takers_) {
+    if (taker->refused_tickets.cursor(level) >= group.ticket) continue;
+    if (selection_.matches({.group = taker}, entry)) return taker;
+    taker->refused_tickets.pass(level, group.ticket);
+    turns_.note_passed(group);
+    if (!selection_.has_time()) break;
+  }
+  return nullptr;
+}
+
+void FairDelivery::take(const Entry& entry, MonotonicMs now) {
+  turns_.serve(*found_);
+  allowance_.note_delivery(*entry.message);
+  delivered_at_ = now;
+  // After a basic.get, the group's next message may suit a consumer that refused this one.
+  if (takers_.empty()) selection_.wake_up();
+}
+
+bool FairDelivery::read_or_park(GroupTurns::Group& group, PageNumber page, Effects* effects) {
+  const bool may_read = allowance_.allows_read() && turns_.first_parked_page() == 0;
+  if (!may_read && !parts_.paged.find_page(page)->fetched) {
+    turns_.park(group, page);
+    return true;
+  }
+  awaited_ = group.offered;
+  start_read(page, effects);
+  // A page that has not been written yet is back at once.
+  return parts_.paged.locate(awaited_->level, awaited_->seq).entry != nullptr;
+}
+
+bool FairDelivery::unpark(Effects* effects) {
+  if (!start_read(turns_.first_parked_page(), effects)) return false;
+  turns_.unpark_first();
+  return true;
+}
+
+bool FairDelivery::start_read(PageNumber number, Effects* effects) {
+  const Page* page = parts_.paged.find_page(number);
+  if (page == nullptr || page->resident || page->fetched) return true;
+  if (parts_.paged.fetch(number, effects)) return true;
+  if (page->fetched && allowance_.allows_read()) allowance_.note_read(*page);
+  return page->fetched;
+}
+
+bool FairDelivery::may_exceed_allowance(MonotonicMs now) {
+  // Fast consumers will soon acknowledge, and so free groups whose messages are in memory.
+  constexpr MonotonicMs kAckWaitMs = 5;
+  const bool has_unacked = turns_.active() > selection_.waits_.size();
+  if (takers_.empty() || !has_unacked || now >= delivered_at_ + kAckWaitMs) return true;
+  wait_until_ = delivered_at_ + kAckWaitMs;
+  return false;
+}
+
+bool FairDelivery::end_wait(MonotonicMs now) {
+  if (now < wait_until_) return false;
+  wait_until_ = kNever;
+  return true;
+}
+
+void FairDelivery::sweep() {
+  const auto is_active = [this](MessagePlace place) {
+    return selection_.waits_.contains(place.seq) || parts_.find_unacked(place.seq) != nullptr;
+  };
+  turns_.sweep(is_active, !parts_.ready.empty());
+  selection_.wake_up();
+}
+
+bool FairDelivery::has_more_for(const ConsumerGroup& consumers) const {
+  if (!has_indexed_all() || turns_.first_parked_page() != 0) return true;
+  if (!consumers.selector) return turns_.offering() > 0;
+  for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
+    if (turns_.has_any_after(level, consumers.refused_tickets.cursor(level))) return true;
+  }
+  return false;
+}
+
+bool FairDelivery::is_behind() const {
+  return std::ranges::any_of(parts_.consumers.groups(), [this](const auto& consumers) {
+    return !consumers->ready.empty() && has_more_for(*consumers);
+  });
+}
+
+bool FairDelivery::lags() const {
+  return parts_.consumers.empty() ||
+         std::ranges::any_of(parts_.consumers.groups(), [this](const auto& consumers) {
+           return parts_.consumers.is_active(*consumers) && has_more_for(*consumers);
+         });
+}
+
+bool FairDelivery::has_unmatched() {
+  if (parts_.consumers.empty()) return false;
+  for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
+    const GroupTurns::Group* first = turns_.first_after(level, 0);
+    const auto refuses = [&](const auto& consumers) {
+      return !parts_.consumers.is_active(*consumers) ||
+             consumers->refused_tickets.cursor(level) >= first->ticket;
+    };
+    if (first != nullptr && std::ranges::all_of(parts_.consumers.groups(), refuses)) return true;
+  }
+  return false;
+}
+
+}  // namespace leveret::queue
