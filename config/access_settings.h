@@ -47,6 +47,7 @@ struct HttpAuthSettings {
   std::string ca_file;  // empty: the system's
   std::int64_t timeout_ms = 5000;
   std::string proxy_url;  // from auth.proxy; empty: none
+  std::string no_proxy;   // from auth.no_proxy: hosts, separated by commas
 
   bool operator==(const HttpAuthSettings&) const = default;
 };
@@ -76,6 +77,7 @@ struct OAuthSettings {
   bool verify_aud = true;
   bool require_exp = false;  // a token without the claim `exp` is refused
   std::string proxy_url;     // from auth.proxy; empty: none
+  std::string no_proxy;      // from auth.no_proxy: hosts, separated by commas
 
   // The address of the keys is then read from the issuer's OpenID configuration.
   bool discovers_keys() const { return jwks_url.empty() && key_files.empty(); }
