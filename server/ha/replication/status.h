@@ -67,6 +67,9 @@ struct Status {
   std::string preferred = {};     // cluster.prefer of this node
   // On the leader: why it does not hand over to the preferred node, or empty.
   std::string preferred_waits = {};
+  // The part of each node's free space that is kept for the log.
+  std::uint64_t reserve_bytes = 0;
+  std::vector<Outsider> outsiders = {};
 };
 
 }  // namespace leveret::replication
