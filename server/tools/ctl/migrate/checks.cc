@@ -283,9 +283,6 @@ class Inspection {
   }
 
   void check_what_leveret_has() {
-    if (names_in(new_.list("users?columns=name")).contains("guest") &&
-        !names_in(old_.list("users?columns=name")).contains("guest"))
-      findings_.notes.emplace_back("Leveret keeps its user 'guest', which RabbitMQ does not have.");
     for (const std::string kind : {"policies", "operator-policies"}) {
       std::set<QueueName> known;
       for (const JsonFields& row : old_.list(kind))
