@@ -67,6 +67,8 @@ CHANGES = [
     ("POST definitions/{vhost}", {"exchanges": [{"name": "imported"}]}),
     *[("POST exchanges/{vhost}/{exchange}/publish", MESSAGE)] * 6,
     ("POST queues/{vhost}/{queue}/peek", {"count": 2, "filter": {"headers": {"a": 1}}}),
+    ("POST find/{vhost}", {"rule": "size > 0", "count": 1}),
+    ("POST discarded/{vhost}/summary", {"filter": {"discard_reason": "purged"}}),
     ("POST queues/{vhost}/{queue}/get", {"count": 1, "ackmode": "reject_requeue_false", "encoding": "auto"}),
     ("POST queues/{vhost}/{queue}/copy", {"destination": "short"}),
     ("POST queues/{vhost}/{queue}/move", {"destination": "spare", "count": 1}),

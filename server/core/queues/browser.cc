@@ -1,5 +1,6 @@
 #include "server/core/queues/browser.h"
 
+#include <algorithm>
 #include <functional>
 #include <utility>
 
@@ -14,6 +15,8 @@
 
 namespace leveret::server {
 namespace {
+
+constexpr std::size_t kBrowseBatch = 1000;
 
 // Runs command(QueueHost&, done) there. done(false) says that the store has failed.
 void with_queue(Loop& home, const QueueId& id,
@@ -47,15 +50,15 @@ bool has_room_for(const QueueHost& host, const queue::Message& message) {
 }  // namespace
 
 std::vector<queue::Entry> QueueBrowser::next() {
-  constexpr std::size_t kBatch = 1000;
   std::vector<queue::Entry> entries;
-  for (bool more = true; more && entries.empty();) {
+  for (bool more = !held_after_; more && entries.empty();) {
     with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
       if (host.stream() != nullptr) {
-        if (!stream_end_) stream_end_ = host.stream()->log().frontier().end;
+        const std::uint64_t end = host.stream()->log().frontier().end;
+        if (!stream_end_) stream_end_ = cursor_.last ? std::min(cursor_.last->value, end) : end;
         return done(true);
       }
-      queue::MessageQueue::Look seen = host.core().look(&cursor_, kBatch);
+      queue::MessageQueue::Look seen = host.core().look(&cursor_, kBrowseBatch);
       entries = std::move(seen.entries);
       more = seen.page != nullptr || !entries.empty();
       if (seen.page == nullptr) return done(true);
@@ -112,6 +115,44 @@ std::vector<queue::Entry> QueueBrowser::next_of_stream() {
   return entries;
 }
 
+std::vector<queue::MessageQueue::HeldEntry> QueueBrowser::next_held() {
+  // The unacked messages of a stream are still in its log.
+  if (stream_end_) return {};
+  if (!held_after_) held_after_ = MessageSeq();
+  if (!held_left_) {
+    with_queue(home_, queue_, [this](QueueHost& host, const auto& done) {
+      held_left_ = host.core().held_seqs();
+      done(true);
+    });
+    std::erase_if(*held_left_,
+                  [this](MessageSeq seq) { return seq <= *held_after_ || seq > *cursor_.last; });
+    std::sort(held_left_->rbegin(), held_left_->rend());
+  }
+  std::vector<queue::MessageQueue::HeldEntry> entries;
+  while (entries.empty() && !held_left_->empty()) {
+    with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+      for (std::size_t i = 0; i < kBrowseBatch && !held_left_->empty(); ++i) {
+        if (auto held = host.core().look_at_held(held_left_->back()))
+          entries.push_back(std::move(*held));
+        held_left_->pop_back();
+      }
+      done(true);
+    });
+  }
+  return entries;
+}
+
+QueueBrowser::Bookmark QueueBrowser::bookmark_after(const queue::Entry& shown) const {
+  return {held_after_.has_value(), cursor_.levels_done, shown.seq.value,
+          stream_end_ ? *stream_end_ : cursor_.last->value};
+}
+
+void QueueBrowser::continue_at(const Bookmark& bookmark) {
+  cursor_ = {bookmark.levels_done, MessageSeq(bookmark.after), MessageSeq(bookmark.end)};
+  offset_ = bookmark.after + 1;
+  if (bookmark.in_held) held_after_ = cursor_.after;
+}
+
 void QueueBrowser::begin_move(std::span<const queue::Entry> shown) {
   std::vector<MessageSeq> seqs;
   seqs.reserve(shown.size());
@@ -134,20 +175,42 @@ std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown, bool 
 }
 
 std::size_t put_into_queue(Loops& loops, const QueueId& queue,
-                           const std::vector<queue::MessageRef>& messages) {
+                           const std::vector<queue::MessageRef>& messages,
+                           std::vector<std::size_t>* duplicates) {
   Loop& home = loops.at(queue.loop);
   std::size_t taken = 0;
   with_queue(home, queue, [&](QueueHost& host, const auto& done) {
     for (; taken < messages.size() && has_room_for(host, *messages[taken]); ++taken) {
       const queue::MessageRef message = queue::without_verified_sender(messages[taken]);
       queue::store::OpenRecord record(store_of(home), message);
+      const std::uint64_t last_seq = host.core().last_seq();
       const bool accepted = host.publish(message);
       record.close();
       if (!accepted) break;
+      if (duplicates != nullptr && host.settings().deduplicates &&
+          host.core().last_seq() == last_seq)
+        duplicates->push_back(taken);
     }
     store_of(home).when_durable(done);
   });
   return taken;
+}
+
+QueueRoom room_of_queue(Loops& loops, const QueueId& queue) {
+  const auto left = [](std::optional<std::int64_t> limit, std::uint64_t used) {
+    return limit.value_or(INT64_MAX) - static_cast<std::int64_t>(used);
+  };
+  QueueRoom room;
+  with_queue(loops.at(queue.loop), queue, [&](QueueHost& host, const auto& done) {
+    const queue::QueueCounts depth = host.counts();
+    const config::QueueSettings& settings = host.settings();
+    room = {host.identity().name, depth.consumers,
+            left(settings.max_length, depth.ready + depth.dead + depth.waiting),
+            left(settings.max_length_bytes, depth.ready_bytes + depth.waiting_bytes),
+            settings.message_ttl_ms == 0};
+    done(true);
+  });
+  return room;
 }
 
 std::uint64_t stream_would_drop(Loops& loops, const QueueId& stream,

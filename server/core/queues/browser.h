@@ -2,8 +2,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <stdexcept>
+#include <string>
 #include <vector>
 
 #include "queue/message_queue.h"
@@ -23,6 +25,21 @@ class QueueBrowser {
   std::vector<queue::Entry> next();
   // Of a stream, whose entries have their offsets as seqs: where next() goes on.
   void seek(std::uint64_t offset) { offset_ = offset; }
+  // The next unacked messages and kept dead letters, by seq. Empty: there are no more.
+  // REQUIRES: next() or continue_at() was called.
+  std::vector<queue::MessageQueue::HeldEntry> next_held();
+
+  // Lets another browser of the same queue go on where this one has stopped. Any values are safe.
+  struct Bookmark {
+    bool in_held = false;  // All ready messages have been shown.
+    std::uint64_t levels_done = 0;
+    std::uint64_t after = 0;  // a seq, or an offset of a stream
+    std::uint64_t end = 0;    // leaves out the messages that came after the first call of next()
+  };
+  // REQUIRES: `shown` is from the latest batch.
+  Bookmark bookmark_after(const queue::Entry& shown) const;
+  void continue_at(const Bookmark& bookmark);
+
   // Call it before these are copied to another queue. It lasts until remove().
   void begin_move(std::span<const queue::Entry> shown);
   // Drops those that are still ready, and returns how many once that is durable.
@@ -35,13 +52,29 @@ class QueueBrowser {
   const QueueId queue_;
   queue::MessageQueue::Cursor cursor_;
   std::uint64_t offset_ = 0;
-  std::optional<std::uint64_t> stream_end_;  // at the first call
+  std::optional<std::uint64_t> stream_end_;           // at the first call
+  std::optional<MessageSeq> held_after_;              // set once the ready messages are done
+  std::optional<std::vector<MessageSeq>> held_left_;  // the next one is last
 };
 
 // Adds the messages to a queue up to the first that it has no room for, and returns how many once
-// they are as safe as a confirm would say. Threads and failures as above.
+// they are as safe as a confirm would say. That includes those that the queue has dropped as
+// duplicates, whose indexes are added to *duplicates. Threads and failures as above.
 std::size_t put_into_queue(Loops& loops, const QueueId& queue,
-                           const std::vector<queue::MessageRef>& messages);
+                           const std::vector<queue::MessageRef>& messages,
+                           std::vector<std::size_t>* duplicates = nullptr);
+
+// What a queue can take before it reaches a length limit.
+struct QueueRoom {
+  std::string name;
+  std::uint64_t consumers = 0;
+  // These two are negative if the queue exceeds its limit.
+  std::int64_t messages = 0;
+  std::int64_t body_bytes = 0;
+  bool has_zero_ttl = false;  // A message expires unless a consumer takes it at once.
+};
+// Threads and failures as above.
+QueueRoom room_of_queue(Loops& loops, const QueueId& queue);
 
 // How many messages a stream would lose at once with these settings. Threads and failures as above.
 std::uint64_t stream_would_drop(Loops& loops, const QueueId& stream,

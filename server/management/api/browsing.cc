@@ -1,3 +1,5 @@
+#include "server/management/api/browsing.h"
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -18,9 +20,11 @@
 #include "queue/message_view.h"
 #include "server/core/queues/browser.h"
 #include "server/core/queues/loop_routes.h"
+#include "server/management/api/discarded.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/message_filter.h"
 #include "server/management/api/messages.h"
+#include "server/management/api/restoration.h"
 #include "server/management/api/sender.h"
 #include "server/runtime/loop/call.h"
 
@@ -29,23 +33,18 @@
 namespace leveret::server {
 namespace {
 
-// A mistyped dry_run or filter must not be taken for a request to move everything.
-void refuse_other_keys(const JsonFields& json, std::initializer_list<std::string_view> known) {
-  for (const auto& [key, value] : json.all()) {
-    if (!has_word(known, key))
-      throw std::invalid_argument(
-          fmt::format("'{}' is not understood; expected {}", key, fmt::join(known, ", ")));
-  }
+bool may_read_named(Call& call, const std::string& vhost, const std::string& name) {
+  return call.passes(vhost, [&](const AccessCheck& check) {
+    if (auto refusal = check.read_queue(name)) return refusal;
+    return check.read_mqtt_queue(name, call.node.settings.get()->mqtt);
+  });
 }
 
 QueueRows readable_queue(Call& call) {
-  const auto read = [&call](const AccessCheck& check) {
-    if (auto refusal = check.read_queue(call["name"])) return refusal;
-    return check.read_mqtt_queue(call["name"], call.node.settings.get()->mqtt);
-  };
-  if (!call.passes(call["vhost"], read)) throw ApiError::not_authorised();
+  if (!may_read_named(call, call["vhost"], call["name"])) throw ApiError::not_authorised();
   QueueRows rows(call.node, {call["vhost"], call["name"]});
   require_found(!rows.empty());
+  if (!may_browse(call, rows.front().listed)) throw ApiError::not_authorised();
   if (rows.front().listed.exclusive_owner != ConnectionId())
     throw std::invalid_argument(config::locked_error(call["name"], call["vhost"]).text);
   return rows;
@@ -118,13 +117,8 @@ HttpResponse peek_messages(Call& call) {
   if (backwards) std::reverse(result.shown.begin(), result.shown.end());
   return call.object([&](JsonWriter& out) {
     const auto write = [&](std::uint64_t position, const queue::Entry& entry) {
-      out.field("id", entry.seq.value)
-          .field("position", position)
-          .field("age_ms", call.node.clock().now_ms() - entry.published_at);
-      out.field("exchange", entry.message->exchange())
-          .field("routing_key", entry.message->routing_key());
-      out.field("redelivered", entry.redelivered).field("delivery_count", entry.delivery_count);
-      format.write(out, queue::MessageView(*entry.message), entry.message->body());
+      write_browsed(out, call, rows.front().listed, entry, format);
+      out.field("position", position);
     };
     out.array("messages", [&] {
       for (const auto& one : result.shown) {
@@ -137,6 +131,7 @@ HttpResponse peek_messages(Call& call) {
       }
     });
     out.field("more", result.more);
+    filter.write_undecided(out);
   });
 }
 
@@ -170,7 +165,7 @@ class Relocation {
       : call_(call),
         source_(readable_queue(call).front().listed.id),
         browser_(call.node.loops, source_) {
-    refuse_other_keys(json_, {"destination", "count", "filter", "dry_run", "first_death"});
+    refuse_other_keys(json_, {"destination", "count", "filter", "dry_run", "first_death", "route"});
     if (verb_ != "remove" && !call.may(call["vhost"], config::Access::kWrite, "exchange", ""))
       throw ApiError::not_authorised();
     if (verb_ != "copy" && readable_queue(call).front().state.stream)
@@ -180,6 +175,15 @@ class Relocation {
       const Target& to = target(destination_);
       if (to.problem != nullptr)
         throw std::invalid_argument("queue '" + destination_ + "' " + to.problem);
+    }
+    is_discarded_ = readable_queue(call).front().listed.settings.holds_discards;
+    if (json_.flag("route") && (!is_discarded_ || verb_ != "redrive"))
+      throw std::invalid_argument("route applies only to a redrive of discarded messages");
+    if (is_discarded_ && json_.flag("first_death"))
+      throw std::invalid_argument("first_death does not apply to discarded messages");
+    if (is_discarded_ && (verb_ == "move" || verb_ == "redrive")) {
+      const auto destination = verb_ == "move" ? std::optional(destination_) : std::nullopt;
+      restoration_.emplace(call, Restoration::Options{destination, json_.flag("route"), dry_run_});
     }
     if (verb_ != "remove" && !dry_run_) require_no_alarm(call.node);
   }
@@ -208,19 +212,18 @@ class Relocation {
   };
 
   void process_queue() {
-    const MessageFilter filter(json_.object("filter"));
-    const std::uint64_t most = std::min(json_.count_or("count", UINT64_MAX), filter.most());
-    browser_.seek(filter.least_id());
+    const std::uint64_t most = std::min(json_.count_or("count", UINT64_MAX), filter_.most());
+    browser_.seek(filter_.least_id());
     while (matched_ < most) {
       const std::vector<queue::Entry> batch = browser_.next();
       if (batch.empty()) break;
       std::map<std::string, std::vector<queue::Entry>> by_target;
       for (const queue::Entry& entry : batch) {
         call_.check_time();
-        if (matched_ == most || !filter.matches(entry)) continue;
+        if (matched_ == most || !filter_.matches(entry)) continue;
         ++matched_;
         const std::string destination =
-            verb_ == "redrive" ? std::string(death_of(entry).queue) : destination_;
+            verb_ == "redrive" && !restoration_ ? std::string(death_of(entry).queue) : destination_;
         by_target[destination].push_back(entry);
       }
       for (const auto& [name, entries] : by_target) process_batch(name, entries);
@@ -242,7 +245,8 @@ class Relocation {
             return has_word(std::array{"management", "policymaker", "monitoring", "administrator"},
                             tag);
           });
-      if (!is_manager) throw ApiError::not_authorised();
+      if (!is_manager || (is_discarded_ && !has_word(own->tags, "administrator")))
+        throw ApiError::not_authorised();
     }
     const std::int64_t expires_at_s = call_.user.expires_at_s;
     if (!call_.may(call_["vhost"], config::Access::kRead, "queue", call_["name"]) ||
@@ -270,6 +274,7 @@ class Relocation {
       return to;
     }
     to = {rows.front().listed.id, rows.front().state.depth.consumers};
+    if (rows.front().listed.settings.holds_discards) to.problem = "takes only discarded messages";
     if (to.id == source_) to.problem = "is the source queue";
     // A router would execute these messages with the permissions of their original publisher.
     call_on(call_.node.loops.at(to.id.loop), [&](Loop& home) {
@@ -281,6 +286,7 @@ class Relocation {
   }
 
   void process_batch(const std::string& name, const std::vector<queue::Entry>& entries) {
+    if (restoration_) return restore(entries);
     if (verb_ == "remove") {
       check_source();
       done_ += dry_run_ ? entries.size() : browser_.remove(entries);
@@ -293,6 +299,16 @@ class Relocation {
       left = left.subspan(arrived);
       to.done += arrived;
       done_ += arrived;
+    }
+  }
+
+  void restore(std::span<const queue::Entry> entries) {
+    while (!entries.empty()) {
+      call_.check_time();
+      check_source();
+      const std::vector<queue::Entry> restored = restoration_->restore_some(&entries);
+      if (!dry_run_ && !restored.empty()) browser_.remove(restored, /*moved=*/true);
+      done_ += restored.size();
     }
   }
 
@@ -340,6 +356,8 @@ class Relocation {
         .field("also_consumed", also_consumed_);
     const QueueRows rows(call_.node, {call_["vhost"], call_["name"]});
     out.field("messages_ready", rows.empty() ? 0 : rows.front().state.depth.ready);
+    filter_.write_undecided(out);
+    if (restoration_) return restoration_->write_destinations(out);
     out.objects("destinations", targets_, [&](const auto& one) {
       const auto& [name, to] = one;
       out.field("queue", name)
@@ -358,6 +376,9 @@ class Relocation {
   const bool dry_run_ = json_.flag("dry_run") || call_.strict_flag_or("dry_run", false);
   const QueueId source_;
   QueueBrowser browser_;
+  const MessageFilter filter_{json_.object("filter")};
+  std::optional<Restoration> restoration_;  // for a move or redrive of discarded messages
+  bool is_discarded_ = false;               // The source is the queue of discarded messages.
   std::string destination_;
   Sender sender_{call_};
   std::map<std::string, Target> targets_;
@@ -373,6 +394,30 @@ HttpResponse relocate_messages(Call& call) {
 }
 
 }  // namespace
+
+void refuse_other_keys(const JsonFields& json, std::initializer_list<std::string_view> known) {
+  for (const auto& [key, value] : json.all()) {
+    if (!has_word(known, key))
+      throw std::invalid_argument(
+          fmt::format("'{}' is not understood; expected {}", key, fmt::join(known, ", ")));
+  }
+}
+
+bool may_browse(Call& call, const ListedQueue& queue) {
+  if (queue.settings.holds_discards && !call.has(Role::kAdministrator)) return false;
+  return may_read_named(call, queue.definition.vhost, queue.definition.name);
+}
+
+void write_browsed(JsonWriter& out, const Call& call, const ListedQueue& from,
+                   const queue::Entry& entry, const PayloadFormat& format) {
+  const queue::Message& message = *entry.message;
+  out.field("id", entry.seq.value).field("age_ms", call.node.clock().now_ms() - entry.published_at);
+  out.field("exchange", message.exchange()).field("routing_key", message.routing_key());
+  out.field("redelivered", entry.redelivered).field("delivery_count", entry.delivery_count);
+  if (from.settings.holds_discards)
+    out.object("discard", [&] { RecordedDiscard(message).write(out); });
+  format.write(out, queue::MessageView(message), message.body());
+}
 
 Endpoints browsing_endpoints() {
   using enum Role;

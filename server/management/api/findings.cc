@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "server/core/clients/access_check.h"
+#include "server/management/api/discarded.h"
 #include "server/management/diagnosis/attention.h"
 
 namespace leveret::server {
@@ -51,6 +52,7 @@ void write_finding(JsonWriter& out, Call& call, const Finding& finding) {
     out.field("lost", finding.lost).field("reason", finding.reason);
     out.field("last_at", call.node.clock().wall_ms() - finding.age_ms);
     out.field("deleted", finding.is_deleted);
+    if (sees_discarded_messages(call, finding.vhost)) out.field("kept", true);
   }
   if (finding.consumer != nullptr && call.sees(*finding.consumer))
     out.field("connection", finding.consumer->name);

@@ -35,6 +35,8 @@ bool names_one_object(const Match& match) {
 HttpLane& ApiLanes::of(const Match& match) {
   const Endpoint& endpoint = *match.endpoint;
   if (endpoint.pattern.starts_with("retained")) return endpoint.method == "GET" ? bulk : sends;
+  if (endpoint.pattern.starts_with("find/") || endpoint.pattern.starts_with("discarded/"))
+    return bulk;
   if (endpoint.method == "GET") {
     // It reads whole backlogs, and must not keep a liveness probe waiting.
     if (endpoint.pattern == "health/checks/balance") return sends;

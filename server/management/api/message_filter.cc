@@ -6,8 +6,10 @@
 #include <fmt/format.h>
 #include <utility>
 
+#include "config/model/discard_reasons.h"
 #include "protocol/base/words.h"
 #include "queue/message_view.h"
+#include "server/management/api/discarded.h"
 
 namespace leveret::server {
 namespace {
@@ -34,7 +36,9 @@ std::optional<RecordedDeath> find_death(const queue::Message& message, bool firs
 
 MessageFilter::MessageFilter(JsonFields filter)
     : filter_(std::move(filter)), headers_(filter_.object("headers")) {
-  constexpr std::array kTexts{"contains", "routing_key", "exchange", "reason", "died_in"};
+  constexpr std::array kTexts{"contains",       "routing_key",  "exchange",
+                              "reason",         "died_in",      "rule",
+                              "discard_reason", "discard_kind", "discard_source"};
   constexpr std::size_t kHeadersMax = 100;
   std::size_t headers = 0;
   for ([[maybe_unused]] const auto& entry : headers_.all()) {
@@ -52,6 +56,12 @@ MessageFilter::MessageFilter(JsonFields filter)
           key, fmt::join(kTexts, ", ")));
     }
   }
+  if (filter_.has("discard_reason") &&
+      !has_word(config::kDiscardReasonNames, filter_.text("discard_reason"))) {
+    throw std::invalid_argument(fmt::format("the reason of a discard must be one of {}",
+                                            fmt::join(config::kDiscardReasonNames, ", ")));
+  }
+  if (filter_.has("rule")) rule_ = std::make_unique<MessageRule>(filter_.text("rule"));
 }
 
 bool MessageFilter::matches(const queue::Entry& entry) const {
@@ -78,8 +88,15 @@ bool MessageFilter::matches(const queue::Entry& entry) const {
       return false;
     if (key == "died_in" && find_death(message).value_or(RecordedDeath()).queue != wanted)
       return false;
+    if (key == "discard_reason" && RecordedDiscard(message).reason != wanted) return false;
+    if (key == "discard_kind" && RecordedDiscard(message).kind() != wanted) return false;
+    if (key == "discard_source" && RecordedDiscard(message).source() != wanted) return false;
   }
-  return true;
+  return !rule_ || rule_->matches(message);
+}
+
+void MessageFilter::write_undecided(JsonWriter& out) const {
+  if (rule_ && rule_->undecided() > 0) out.field("undecided", rule_->undecided());
 }
 
 }  // namespace leveret::server

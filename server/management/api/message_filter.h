@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <stdexcept>
 #include <string_view>
 
 #include "queue/entry.h"
+#include "server/management/api/message_rule.h"
 #include "server/runtime/json/fields.h"
+#include "server/runtime/json/writer.h"
 
 namespace leveret::server {
 
@@ -29,6 +32,8 @@ class MessageFilter {
   explicit MessageFilter(JsonFields filter);
 
   bool matches(const queue::Entry& entry) const;
+  // Writes the field "undecided", unless it is 0; see MessageRule::undecided().
+  void write_undecided(JsonWriter& out) const;
   // The largest number of messages that can match.
   std::uint64_t most() const { return ids_ ? ids_->size() : UINT64_MAX; }
 
@@ -43,6 +48,7 @@ class MessageFilter {
   const JsonFields filter_;
   const JsonFields headers_;
   std::optional<std::set<std::int64_t>> ids_;
+  std::unique_ptr<MessageRule> rule_;  // may be null
 };
 
 }  // namespace leveret::server

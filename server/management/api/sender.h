@@ -26,6 +26,7 @@ class Sender {
     std::string_view exchange, routing_key;
     bool is_claimed = false;  // taken from a header, which any client can write
   };
+  bool may_publish_with(const Origin& origin);
   // Returns the message as this user may send it to the queue. It gets `origin` if the user may
   // publish with that exchange and key, and else the default exchange. The `user_id` of another
   // user is removed, unless this user is an administrator or an impersonator.
@@ -45,8 +46,6 @@ class Sender {
     bool internal = false;
     bool has_topics = false;
   };
-
-  bool may_publish_with(const Origin& origin);
 
   Call& call_;
   PublishBuckets of_user_, of_vhost_;

@@ -93,7 +93,31 @@ Messages:
     description: >-
       The permissions and rules are those of `move`. The exchange and the routing key come from the `x-death` header, which a
       client can write. They are checked in the same way, and an internal exchange is never restored.
-    body: {<<: *selection, first_death: boolean=false Uses the first queue that dead-lettered the message instead of the last.}
+      On the queue `leveret.discarded`, this restores each message to the queue that discarded it, and routes the messages that
+      reached no queue. A `move` restores them to another queue. Both remove the `x-discard-` headers, and need `write`
+      permission on the exchange of the message.
+    body:
+      <<: *selection
+      first_death: boolean=false Uses the first queue that dead-lettered the message instead of the last.
+      route: boolean=false Routes all discarded messages again, also those that had a queue.
+  POST /api/discarded/{vhost}/summary:
+    summary: Count discarded messages by reason and source
+    body:
+      count: integer Reads at most this many messages, oldest first.
+      filter: MessageFilter Counts only the messages that meet all conditions.
+    200: DiscardedSummary
+  POST /api/find/{vhost}:
+    summary: Search all queues of a vhost by a rule
+    description: >-
+      One request searches for about 250 ms, and changes nothing. Repeat it with the `cursor` of the response until a response
+      has none. A message that moves during the search can be missed, or be found twice.
+    body:
+      rule: string! A content rule.
+      cursor: string From the previous response.
+      count: integer=100 The most matches in one response, up to 1,000.
+      truncate: integer Cuts each payload after this many bytes.
+      encoding: auto|base64=auto
+    200: FindResult
   GET /api/queues/{vhost}/{queue}/unacked: {summary: List the 200 oldest unacked messages and their consumers, 200: UnackedMessage*}
   POST /api/exchanges/{vhost}/{exchange}/tails:
     summary: Start to sample the live messages of an exchange

@@ -145,6 +145,7 @@ Queue:
   may_configure: &may boolean With `explain`, whether the requesting user has this permission.
   may_write: *may
   may_read: *may
+  holds_discards: boolean True for the broker's own queue `leveret.discarded`.
   may_send: boolean With `explain`, whether the requesting user may publish to the default exchange.
   incoming: Placeholder
   deliveries: Placeholder
@@ -239,18 +240,55 @@ MessageFilter:
   headers: object The message has all of these headers with equal values. The limit is 100 entries.
   reason: rejected|expired|maxlen|delivery_limit The message was last dead-lettered for this reason.
   died_in: string The message was last dead-lettered from this queue.
+  rule: string The message matches this content rule.
+  discard_reason: string The message was discarded for this reason. The values are the field names of `Discarded`.
+  discard_source: string This queue or exchange has discarded the message.
+  discard_kind: queue|exchange The kind of that source.
+DiscardRecord:
+  reason: string
+  kind: queue|exchange
+  source: string The queue that had the message, or else its exchange.
+  time_ms: integer In milliseconds since 1970.
+  user: string Who purged or deleted the queue.
 PeekResult:
   messages:
-    - <<: *content
-      id: integer
+    - <<: &browsed
+        <<: *content
+        id: integer
+        age_ms: integer
+        exchange: string
+        routing_key: string
+        redelivered: boolean
+        delivery_count: integer
+        discard: DiscardRecord Only for a discarded message.
       position: integer
-      age_ms: integer
-      exchange: string
-      routing_key: string
-      redelivered: boolean
-      delivery_count: integer
   more: boolean Whether further messages match.
+  undecided: &undecided integer The number of messages that were too large for the filter's rule. They are not selected.
+FindResult:
+  messages:
+    - <<: *browsed
+      queue: string
+      state: ready|unacked|delayed|stream|discarded|dead_letter
+  searched: integer The number of messages that this request has read.
+  queues_searched: integer The number of queues that this request has completed.
+  skipped: [{queue: string, reason: string Why the queue or a part of it was not searched.}]
+  warnings: string[] Likely mistakes in the rule.
+  cursor: string Where the next request continues. It is missing when the search is complete.
+  next_queue: string The queue of the cursor.
+DiscardedSummary:
+  kept: boolean Whether the vhost has a queue of discarded messages.
+  searched: integer The number of messages that were read.
+  more: boolean Whether `count` or the limit of 10,000 groups has ended the counting.
+  undecided: *undecided
+  groups:
+    - reason: string
+      kind: queue|exchange
+      source: string
+      messages: integer
+      bytes: integer The size of the bodies.
+      last_at: integer The time of the latest discard, in milliseconds since 1970.
 TransferResult:
+  undecided: *undecided
   dry_run: boolean
   matched: integer The number of selected messages.
   done: integer The number that was handled, or would be in a dry run.
@@ -635,6 +673,7 @@ Finding:
   lost: integer The number of lost messages.
   reason: string Why they were lost. The values are the field names of `Discarded`.
   last_at: integer The time of the latest loss, in milliseconds since 1970.
+  kept: boolean Whether the user can look for the lost messages in the queue `leveret.discarded`.
   deleted: boolean Whether the object that lost them no longer exists.
   connection: string The connection of the queue's consumer that has the most unacked messages.
   policy: string The policy that pauses the queue.
