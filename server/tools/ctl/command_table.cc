@@ -19,13 +19,23 @@ std::vector<std::string> Command::all_columns() const {
 }
 
 const CommandTable& command_table() {
-  static const CommandTable table{
-      diagnosis_commands(),  message_commands(),        queue_commands(),
-      connection_commands(), user_commands(),           vhost_commands(),
-      policy_commands(),     parameter_commands(),      federation_commands(),
-      definition_commands(), health_commands(),         cluster_commands(),
-      node_commands(),       mqtt_and_stomp_commands(), retained_message_commands(),
-      shell_commands()};
+  static const CommandTable table{diagnosis_commands(),
+                                  message_commands(),
+                                  discarded_message_commands(),
+                                  queue_commands(),
+                                  connection_commands(),
+                                  user_commands(),
+                                  vhost_commands(),
+                                  policy_commands(),
+                                  parameter_commands(),
+                                  federation_commands(),
+                                  definition_commands(),
+                                  health_commands(),
+                                  cluster_commands(),
+                                  node_commands(),
+                                  mqtt_and_stomp_commands(),
+                                  retained_message_commands(),
+                                  shell_commands()};
   return table;
 }
 

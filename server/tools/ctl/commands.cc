@@ -33,6 +33,9 @@ void refuse_unsupported_restrictions(const Invocation& call, const Command& comm
                     fmt::format("{} has no --{}, so nothing was done.", call.words[0], option));
   };
   refuse("dry-run");
+  if (command.has_option("filter") || command.has_option("yes")) {
+    for (const char* option : {"rule", "reason", "source", "to", "route"}) refuse(option);
+  }
   const bool is_destructive = command.has_option("yes");
   if (!is_destructive) return;
   refuse("filter");

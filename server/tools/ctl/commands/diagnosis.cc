@@ -9,6 +9,19 @@
 namespace leveret::ctl {
 namespace {
 
+// Clients choose the names, and the user may paste this command into a shell.
+std::string command_for_kept(const JsonFields& loss) {
+  const auto quoted = [](const std::string& name) {
+    std::string text = "'";
+    for (const char c : name) text += c == '\'' ? "'\\''" : std::string(1, c);
+    return text + "'";
+  };
+  const std::string name = cell_text(loss, "name");
+  return fmt::format("leveretctl peek_discarded -p {} --reason {} --source {}",
+                     quoted(cell_text(loss, "vhost")), cell_text(loss, "reason"),
+                     quoted(name.empty() ? "amq.default" : name));
+}
+
 void list_attention(const Invocation& call) {
   const Rows findings = call.list(call.has("vhost") ? "attention/{v}" : "attention");
   if (!call.is_interactive())
@@ -23,6 +36,7 @@ void list_attention(const Invocation& call) {
               cell_text(finding, "kind"), cell_text(finding, "name"),
               vhost.empty() ? "" : " in vhost '" + vhost + "'",
               fmt::join(wrap_text(cell_text(finding, "text"), width), "\n  "));
+    if (finding.flag("kept")) print_out("  Kept messages: {}\n", command_for_kept(finding));
   }
 }
 

@@ -7,6 +7,7 @@ namespace leveret::ctl {
 // The sections of the command table. Each stands at the end of the file with its handlers.
 CommandGroup diagnosis_commands();
 CommandGroup message_commands();
+CommandGroup discarded_message_commands();
 CommandGroup queue_commands();
 CommandGroup retained_message_commands();
 CommandGroup connection_commands();
@@ -24,6 +25,7 @@ CommandGroup shell_commands();
 CommandGroup plugin_commands();
 
 Command consume_command();
+Command find_messages_command();
 Command publish_command();
 Command reload_command();
 

@@ -6,6 +6,7 @@
 #include "protocol/base/words.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
+#include "server/tools/ctl/commands/message_selection.h"
 #include "server/tools/ctl/errors.h"
 #include "server/tools/ctl/interaction.h"
 #include "server/tools/ctl/table.h"
@@ -19,26 +20,8 @@ constexpr CommandOption kCountOption{
 constexpr CommandOption kFilterOption{
     "filter", "JSON",
     "Take only the messages that match every key of this JSON object. The keys are `ids`, "
-    "`contains`, `routing_key`, `exchange`, `headers`, `reason` and `died_in`."};
+    "`contains`, `routing_key`, `exchange`, `headers`, `rule`, `reason` and `died_in`."};
 constexpr CommandOption kDryRunOption{"dry-run", "", "Count the messages, and change nothing."};
-constexpr std::string_view kFilterExample = R"(--filter '{"contains":"A-1042"}')";
-
-JsonFields parse_filter(const Invocation& call) {
-  return parse_json_object(call.option("filter"), "--filter", kFilterExample);
-}
-
-// An unset shell variable must not turn a filter into "all messages".
-JsonFields parse_nonempty_filter(const Invocation& call) {
-  JsonFields filter = parse_filter(call);
-  if (!call.has("filter")) return filter;
-  for (const auto& [key, value] : filter.all()) {
-    const bool matches_all = (key == "contains" || key == "headers") && value.payload.empty();
-    if (!matches_all) return filter;
-  }
-  throw Failure(EX_USAGE, fmt::format("--filter is empty and would match every message, so nothing "
-                                      "was done. Leave it out to take all messages.\nExample: {}",
-                                      kFilterExample));
-}
 
 std::optional<std::uint64_t> parse_count(const Invocation& call) {
   if (!call.has("count")) return std::nullopt;
@@ -52,6 +35,7 @@ void peek_queue(const Invocation& call) {
   const JsonFields answer = post_json(call, "queues/{v}/{1}/peek", [&](JsonWriter& out) {
     out.field("count", parse_count(call)).field("filter", parse_filter(call).all());
   });
+  warn_of_undecided(answer);
   const Rows messages = answer.objects("messages");
   if (!call.is_interactive())
     return print_table(
@@ -104,6 +88,7 @@ void print_action_sentences(const Invocation& call, const std::string& action, c
 }
 
 void report_action(const Invocation& call, const std::string& action, const JsonFields& result) {
+  warn_of_undecided(result);
   const Rows destinations = result.objects("destinations");
   const Rows rows = destinations.empty() ? Rows{result} : destinations;
   if (call.is_interactive()) {
@@ -208,6 +193,7 @@ CommandGroup message_commands() {
                     "Show at most this many messages. Default: 10. Maximum: 1000."},
                    kFilterOption},
        .run = peek_queue},
+      find_messages_command(),
       {.usage = "route EXCHANGE KEY",
        .summary = "Show where a message would be routed",
        .description = "Nothing is published. On a terminal, it also shows the bindings that match, "
