@@ -7,6 +7,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "config/model/discard_reasons.h"
 #include "config/model/router_settings.h"
 #include "exchange/content/router_counters.h"
 #include "exchange/exchange_type.h"
@@ -33,6 +34,7 @@ struct ExchangeSpec {
   std::shared_ptr<RouterCounters> counters = {};
   // Of one that routes as x-message-deduplication. Null: its matcher makes its own.
   std::shared_ptr<DeduplicationCache> cache = {};
+  config::DiscardReasons expected_discards = {};
 };
 
 // One binding. Two bindings are the same if their first five parts are (arguments byte for byte).

@@ -148,7 +148,7 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
     const Exchange& now = **state_->tables.exchanges.find(record->slot());
     LEVERET_ASSERT(now.info.type == spec.type);
     if (!record->is_router && now.info.internal == spec.internal &&
-        now.delay_queue == spec.delay_queue &&
+        now.delay_queue == spec.delay_queue && now.expected_discards == spec.expected_discards &&
         now.alternate.view() == spec.alternate_exchange.value_or(std::string())) {
       return;
     }
@@ -156,6 +156,7 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
     exchange.info.internal = spec.internal;
     exchange.set_alternate(spec.alternate_exchange);
     exchange.delay_queue = spec.delay_queue;
+    exchange.expected_discards = spec.expected_discards;
     exchange.matcher->configure(spec);
     return;
   }
@@ -337,6 +338,18 @@ void RouteBuilder::set_control_queues(std::vector<QueueId> queues) {
 void RouteBuilder::set_tracing(bool on) {
   state_->tables.tracing = on;
   state_->changed = true;
+}
+
+void RouteBuilder::set_discarded_queue(std::optional<QueueId> queue) {
+  state_->tables.discarded_queue = queue;
+  state_->changed = true;
+}
+
+bool RouteBuilder::set_expected_at_default_exchange(config::DiscardReasons reasons) {
+  if (state_->tables.expected_at_default_exchange == reasons) return false;
+  state_->tables.expected_at_default_exchange = reasons;
+  state_->changed = true;
+  return true;
 }
 
 void RouteBuilder::invalidate_caches() {

@@ -81,6 +81,9 @@ class RouteBuilder {
   std::int64_t next_expiry_ms() const;
   void set_control_queues(std::vector<QueueId> queues);
   void set_tracing(bool on);
+  void set_discarded_queue(std::optional<QueueId> queue);
+  // Returns true if that is a change.
+  bool set_expected_at_default_exchange(config::DiscardReasons reasons);
   // Gives the next snapshot a new version, even if nothing else changes.
   void invalidate_caches();
 

@@ -23,7 +23,8 @@ Exchange::Exchange(const ExchangeSpec& spec)
       delay_queue(spec.delay_queue),
       history(spec.history),
       name(spec.name),
-      is_filter(is_filter_type(routing_type(spec))) {
+      is_filter(is_filter_type(routing_type(spec))),
+      expected_discards(spec.expected_discards) {
   set_alternate(spec.alternate_exchange);
 }
 
@@ -35,7 +36,8 @@ Exchange::Exchange(const Exchange& other)
       delay_queue(other.delay_queue),
       history(other.history),
       name(other.name),
-      is_filter(other.is_filter) {}
+      is_filter(other.is_filter),
+      expected_discards(other.expected_discards) {}
 
 void Exchange::set_alternate(const std::optional<std::string>& exchange) {
   alternate = SharedString(exchange.value_or(std::string()));

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "config/model/discard_reasons.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
 #include "queue/message.h"
@@ -30,6 +31,7 @@ struct Effect {
     kPageOut,         // write `page`; then page_stored() or page_failed()
     kPageIn,          // read `page`; then page_loaded()
     kPageGone,        // a stored page is not needed any more: see take_gone_pages()
+    kDiscard,  // `message` was dropped for `discarded`. If `appended`, the owner settles `seq`
   };
   Kind kind = Kind::kDeliver;
   // kAppend: it may have been delivered when only this, and not the mark, has become durable.
@@ -52,6 +54,7 @@ struct Effect {
   // kAppend, rewritten: the journal has the message, and needs only its delivery count and retry
   // time.
   bool return_only = false;
+  config::DiscardReason discarded = config::DiscardReason::kUnroutable;
   MonotonicMs published_at = 0;  // kDeliver, kAppend, kDeadLetter
   MessageSeq seq;
   ConsumerId consumer;

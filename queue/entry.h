@@ -32,6 +32,11 @@ inline constexpr std::uint64_t kMessageOverhead = 256;
 inline std::uint64_t memory_of(const Message& message) {
   return message.image().size() + kMessageOverhead;
 }
+// What a message takes in a page beside its image, at most.
+inline constexpr std::uint64_t kStoredOverhead = 64;
+inline std::uint64_t stored_bytes_of(const Message& message) {
+  return message.image().size() + kStoredOverhead;
+}
 // The size of the image without the body.
 inline std::uint64_t header_bytes_of(const Message& message) {
   return message.image().size() - message.body_size();

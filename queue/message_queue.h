@@ -267,6 +267,32 @@ class MessageQueue {
   // kCancelConsumer for each consumer and kSettle for what was appended; returns the ready count.
   std::uint64_t clear_for_deletion(Effects* effects);
 
+  // For an owner that keeps discarded messages: message_queue_purge.cc.
+
+  // A message that is dropped for one of these reasons comes as kDiscard instead of kSettle. That
+  // does not apply to the ready messages in purge(), clear_for_deletion() and purge_pages().
+  void set_kept_reasons(config::DiscardReasons reasons) { kept_reasons_ = reasons; }
+  bool keeps(DiscardReason reason) const { return kept_reasons_[index_of(reason)]; }
+  // A purge in several steps, of the ready messages up to `last`.
+  struct Purge {
+    DiscardReason reason = DiscardReason::kPurged;
+    MessageSeq last;
+    std::uint64_t count = 0;  // dropped so far
+  };
+  enum class PurgeState : std::uint8_t { kFinished, kUnfinished, kAwaitsPage };
+  // Drops about `bytes` of messages, in the order of delivery.
+  PurgeState purge_some(Purge* purge, std::uint64_t bytes, Effects* effects);
+  // Drops pages without reading them, but not the newest ones that hold `spared_bytes`.
+  void purge_pages(Purge* purge, std::uint64_t spared_bytes, Effects* effects);
+  // Drops the unacked messages and the kept dead letters, ahead of the queue's deletion.
+  void drop_unsettled(Effects* effects);
+  // The sum of stored_bytes_of() the ready messages. Visits each page and each message in memory.
+  std::uint64_t stored_bytes();
+  // For a queue without priorities. It may be too early while the oldest message is in a page.
+  MonotonicMs oldest_published_at() const;
+  // Null: the level is empty, or ask again after page_loaded(). Valid until the next command.
+  const Entry* load_oldest(std::size_t level, Effects* effects);
+
   // A policy changed: applies to messages already queued, too.
   void apply_settings(const config::QueueSettings& settings, MonotonicMs now, Effects* effects);
 
@@ -417,6 +443,9 @@ class MessageQueue {
   // Dead-letters the message, or drops it if the queue has no dead-letter exchange.
   void discard(const Entry& entry, DeadLetterReason reason, Effects* effects);
   void drop(const Entry& entry, const Discard& why, Effects* effects);
+  // Follows the forget() that has added the effects from `first` on.
+  static void add_discard_effect(const Entry& entry, DiscardReason reason, std::size_t first,
+                                 Effects* effects);
   // For messages that have no entry in memory.
   void count_discard(const Discard& discard);
   std::uint64_t drop_ready(DiscardReason reason, Effects* effects);
@@ -525,6 +554,7 @@ class MessageQueue {
   QueueBalance balance_;
   Deaths deaths_{};
   std::vector<Discard> discards_;
+  config::DiscardReasons kept_reasons_;
 };
 
 }  // namespace leveret::queue

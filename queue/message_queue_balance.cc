@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/base/assert.h"
 #include "queue/message_queue.h"
 
 // How a queue accounts for the messages that leave it, and the check of that account.
@@ -47,10 +48,10 @@ void MessageQueue::discard_now(const Entry& entry, DeadLetterReason reason, Effe
   static constexpr std::array kReasons{DiscardReason::kRejected, DiscardReason::kExpired,
                                        DiscardReason::kOverflow, DiscardReason::kDeliveryLimit};
   if (!settings_.dead_letter_exchange) {
-    count_discard({kReasons[static_cast<std::size_t>(reason)]});
-  } else if (!settings_.keeps_dead_letters()) {
-    ++balance_.dead_lettered;
+    ++deaths_[0][static_cast<std::size_t>(reason)];
+    return drop(entry, {kReasons[static_cast<std::size_t>(reason)]}, effects);
   }
+  if (!settings_.keeps_dead_letters()) ++balance_.dead_lettered;
   if (!entry.redelivered) return forget(entry, reason, effects);
   Entry as_published = entry;
   as_published.message = without_retry_time(entry.message);
@@ -59,7 +60,22 @@ void MessageQueue::discard_now(const Entry& entry, DeadLetterReason reason, Effe
 
 void MessageQueue::drop(const Entry& entry, const Discard& why, Effects* effects) {
   count_discard(why);
+  if (!keeps(why.reason) || why.intended) return forget(entry, std::nullopt, effects);
+  const std::size_t first = effects->size();
   forget(entry, std::nullopt, effects);
+  add_discard_effect(entry, why.reason, first, effects);
+}
+
+void MessageQueue::add_discard_effect(const Entry& entry, DiscardReason reason, std::size_t first,
+                                      Effects* effects) {
+  Effect& effect = entry.appended ? (*effects)[first] : effects->emplace_back();
+  LEVERET_ASSERT(!entry.appended || effect.kind == Effect::Kind::kSettle);
+  effect.kind = Effect::Kind::kDiscard;
+  effect.discarded = reason;
+  effect.seq = entry.seq;
+  effect.delivery_count = entry.delivery_count;
+  effect.published_at = entry.published_at;
+  effect.message = entry.redelivered ? without_retry_time(entry.message) : entry.message;
 }
 
 void MessageQueue::count_discard(const Discard& discard) {

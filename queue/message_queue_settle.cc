@@ -182,10 +182,14 @@ void MessageQueue::dead_letter_failed(MessageSeq seq, MonotonicMs now, Effects* 
   KeptDeadLetters::Letter* letter = dead_.find_under_way(seq);
   if (letter == nullptr) return;
   if (!settings_.keeps_dead_letters()) {
+    const Entry entry = letter->entry;
     const auto settle = dead_letter_moved(seq, now, effects);
     --balance_.dead_lettered;
     count_discard({.because = "the queue no longer keeps dead letters that it cannot forward"});
+    const std::size_t first = effects->size();
     if (settle->appended) effects->push_back(*settle);
+    if (keeps(DiscardReason::kUndeliverable))
+      add_discard_effect(entry, DiscardReason::kUndeliverable, first, effects);
     return;
   }
   dead_.postpone(*letter, now);

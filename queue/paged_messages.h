@@ -120,6 +120,10 @@ class PagedMessages {
   const Page* page_behind(std::size_t level, MessageSeq after) const;
   // Settles all that is in pages only.
   void purge(Deduplication* deduplication, Effects* effects);
+  // The same for one page. REQUIRES: it is not resident.
+  void purge_page(PageNumber number, Deduplication* deduplication, Effects* effects) {
+    settle_page(*pages_.at(number), deduplication, effects);
+  }
   std::vector<PageLocation> take_gone_pages() { return std::exchange(gone_pages_, {}); }
 
   // For queues that are not read in order: paged_messages_random_access.cc. See ReadyList::loose().

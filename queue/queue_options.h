@@ -34,7 +34,7 @@ struct QueueOptions {
 // Whether a durable queue with these settings stores messages whatever their delivery_mode.
 // A delayed message is stored because it may be on its way to a quorum queue or a stream.
 inline bool stores_every_message(const config::QueueSettings& settings) {
-  return settings.type != config::QueueType::kClassic || settings.delays;
+  return settings.type != config::QueueType::kClassic || settings.delays || settings.holds_discards;
 }
 
 // When a message expires in a queue with these settings; kNever: it does not.

@@ -22,6 +22,7 @@
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/tails.h"
 #include "server/core/control/waiting_queues.h"
+#include "server/core/counters/discard_budget.h"
 #include "server/core/credentials/certificate_renewal.h"
 #include "server/core/durability/lost_and_found.h"
 #include "server/core/durability/running_store.h"
@@ -143,6 +144,10 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   alarms_ = std::make_unique<Alarms>(control_loop(), settings.limits, store_->disk(),
                                      std::bind_front(&Broker::publish_alarm, this),
                                      std::bind_front(&Broker::low_disks, this));
+  alarms_->on_disk_check(
+      [this, &budget = control_loop().add_part<DiscardBudget>()](std::int64_t headroom) {
+        budget.note_disk(headroom, store_->store().journal_file_bytes());
+      });
 }
 
 Broker::~Broker() = default;
@@ -380,7 +385,9 @@ void Broker::publish_settings() {
   retained_store_of(loops_).set_limits(
       {settings->mqtt.retained_max_messages, settings->mqtt.retained_max_bytes});
   node_->certificate_expiries.set(credentials_.expiries());
-  loops_.send_to_all(control_loop(), [settings](Loop& loop) {
+  const std::uint64_t kept_bytes = configuration_.settings.discarded.max_bytes;
+  loops_.send_to_all(control_loop(), [settings, kept_bytes](Loop& loop) {
+    queues_of(loop).keep_discards(kept_bytes, loop.loops().control().part<DiscardBudget>());
     paging_of(loop).set_plan(settings->memory);
     connections_of(loop).set_settings(settings);
     const MemoryPlan& memory = settings->memory;

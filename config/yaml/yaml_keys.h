@@ -119,6 +119,12 @@ inline constexpr YamlKey kEventsKeys[] = {
 };
 inline constexpr YamlMapping kEvents{"event_exchange", kEventsKeys};
 
+inline constexpr YamlKey kDiscardedKeys[] = {
+    {"max_bytes", kNumber},
+    {"max_age", kNumber},
+};
+inline constexpr YamlMapping kDiscarded{"discarded", kDiscardedKeys};
+
 inline constexpr YamlKey kCertificateKeys[] = {
     {"certificate", kText | kRequired},
     {"key", kText | kRequired},
@@ -404,6 +410,7 @@ inline constexpr YamlKey kTopKeys[] = {
     {"stomp", 0, &kStomp},
     {"websocket", 0, &kWebSocket},
     {"event_exchange", kBoolean, &kEvents},
+    {"discarded", kBoolean, &kDiscarded},
     {"federation_upstreams", kNamedList, &kLink},
     {"federation_upstream_sets", kNamedList, &kLink},
 };

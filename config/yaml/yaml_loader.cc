@@ -181,6 +181,7 @@ void note_cluster(const YamlFields& top, Configuration* result) {
                           "stomp",
                           "websocket",
                           "event_exchange",
+                          "discarded",
                           "federation_upstreams",
                           "federation_upstream_sets"}) {
     if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());

@@ -248,6 +248,21 @@ EventExchangeSettings read_event_exchange(const YamlValue& value) {
   return result;
 }
 
+DiscardedSettings read_discarded(const YamlValue& value) {
+  DiscardedSettings result{.max_bytes = std::uint64_t{1} << 30, .max_age_ms = 86'400'000};
+  if (value.node().kind != YamlNode::Kind::kMap)
+    return value.boolean() ? result : DiscardedSettings();
+  const YamlFields fields(value, yaml_keys::kDiscarded);
+  if (const auto bytes = fields.find("max_bytes"))
+    result.max_bytes = bytes->size(1024, std::uint64_t{1} << 50);
+  if (const auto age = fields.find("max_age")) {
+    result.max_age_ms = age->is_unlimited() ? 0 : age->duration_ms(kExpiryMaxMs, 0);
+    if (result.max_age_ms == 0 && !age->is_unlimited())
+      age->fail_expected("a duration such as 24h, or unlimited");
+  }
+  return result;
+}
+
 std::vector<IpNetwork> read_trusted_proxies(const YamlValue& value) {
   constexpr const char* kExpected = "IP addresses or networks, such as 10.0.0.0/8";
   std::vector<IpNetwork> networks;
@@ -283,6 +298,8 @@ Settings read_settings(const YamlFields& top) {
   read_protocol_sections(top, &result);
   if (const auto section = top.find("event_exchange"))
     ConfigCheck::attempt([&] { result.event_exchange = read_event_exchange(*section); });
+  if (const auto section = top.find("discarded"))
+    ConfigCheck::attempt([&] { result.discarded = read_discarded(*section); });
   if (const auto http = top.find("management")) {
     ConfigCheck::attempt([&] { result.management = read_http(*http, kManagementPort, has_tls); });
   }

@@ -173,7 +173,8 @@ void QueueStore::settle_with_record(Key key, const Effect& effect) {
 }
 
 void QueueStore::settle_later(Key key, const Effect& effect) {
-  if (!effect.appended || !is_durable(key)) return;
+  // A second move takes over from the first one.
+  if (!effect.appended || !is_durable(key) || is_moving({key, effect.seq.value})) return;
   const MessageTarget target{{key, effect.seq.value}, effect.delivery_count, true};
   held_.begin_move({target, effect.message, effect.published_at + wall_minus_monotonic_},
                    effect.journal_file);

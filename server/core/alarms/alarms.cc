@@ -116,6 +116,10 @@ std::chrono::milliseconds Alarms::check_disk() {
     return kInterval;
   }
   disk_unknown_ = false;
+  const auto as_signed = [](std::uint64_t bytes) {
+    return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX / 2));
+  };
+  if (on_disk_check_) on_disk_check_(as_signed(space->free) - as_signed(disk_space_.limit()));
   const bool was_low = disk_space_.low();
   const auto again = disk_space_.note(space->free, now());
   const bool other_nodes = name_low_disks(space->free);

@@ -7,6 +7,7 @@
 #include "server/core/auth/login_policy.h"
 #include "server/core/auth/scopes.h"
 #include "server/core/clients/connection.h"
+#include "server/core/queues/discarded_format.h"
 #include "server/core/queues/home_queues.h"
 #include "server/runtime/process/log_area.h"
 
@@ -100,7 +101,7 @@ void AccessMonitor::renew_rights() {
   auto rights = rights_of(loop.part<Users>(), client().identity(), client().vhost_name(),
                           client().client_id());
   rights_since_ = loop.now();
-  if (rights && rights == client().rights_) return;
+  if (rights && rights == client().rights_) return review_discarded_consumers();
   if (const auto* of_service = dynamic_cast<const ServiceRights*>(rights.get()))
     of_service->require_vhost_access(connection_.peer().host);
   client().rights_ = rights ? std::move(rights) : no_rights();
@@ -155,7 +156,13 @@ void AccessMonitor::adopt_token(const Identity& holder, std::shared_ptr<const st
   refresh();
 }
 
+void AccessMonitor::review_discarded_consumers() {
+  if (client().vhost()->routes->tables().discarded_queue && !client().may_use_discarded())
+    cancel_consumers_of({std::string(kDiscardedQueue)});
+}
+
 void AccessMonitor::review_consumers() {
+  review_discarded_consumers();
   std::set<ConsumedQueue> queues;
   for (const ConsumerState& consumer : connection_.consumers()) {
     const exchange::Binding* topic = consumer.topic.get();

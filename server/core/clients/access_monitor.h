@@ -44,6 +44,8 @@ class AccessMonitor {
   void follow_backend();
   // Replaces the rights, and with them what the auth service has answered.
   void renew_rights();
+  // A user can lose the tag administrator while the permissions stay the same.
+  void review_discarded_consumers();
   // Runs job() on one of the workers, and then() here if the connection is still open and has not
   // moved. Requests are handled meanwhile.
   template <typename Result>

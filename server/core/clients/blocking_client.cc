@@ -170,9 +170,9 @@ std::uint64_t BlockingClient::delete_queue(const DeleteQueue& wanted) {
   return call<QueueDeleted>(operation).ready;
 }
 
-std::uint64_t BlockingClient::purge_queue(const std::string& name) {
-  const auto operation = [name](RequestConnection& connection, const auto& then) {
-    connection.client().purge_queue(name, then);
+std::uint64_t BlockingClient::purge_queue(const std::string& name, bool keep) {
+  const auto operation = [name, keep](RequestConnection& connection, const auto& then) {
+    connection.client().purge_queue(name, keep, then);
   };
   return call<ClientContext::Purged>(operation).count;
 }

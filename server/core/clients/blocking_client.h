@@ -61,7 +61,7 @@ class BlockingClient {
   void declare_queue(const QueueDeclaration& wanted);
   // These two return the number of ready messages that were removed.
   std::uint64_t delete_queue(const DeleteQueue& wanted);
-  std::uint64_t purge_queue(const std::string& name);
+  std::uint64_t purge_queue(const std::string& name, bool keep);
   void pause_queue(const std::string& name, bool paused);
   // Returns when the message is confirmed or refused.
   PublishResult publish(PublishRequest request);

@@ -6,10 +6,12 @@
 #include "server/core/clients/names.h"
 #include "server/core/clients/questions.h"
 #include "server/core/control/bindings.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/queue_pause.h"
 #include "server/core/control/queues.h"
+#include "server/core/queues/discarded_format.h"
 
 namespace leveret::server {
 
@@ -18,6 +20,10 @@ using protocol::ReplyCode;
 
 TracedClient ClientContext::traced_as(std::uint16_t channel) const {
   return {connection_.name(), user(), channel};
+}
+
+bool ClientContext::may_use_discarded() const {
+  return identity_.has_tag("administrator") && connection_.kind() != ConnectionKind::kShovel;
 }
 
 bool ClientContext::is_at_channel_limit() const {
@@ -220,6 +226,7 @@ void ClientContext::delete_queue(DeleteQueue wanted, Callback<QueueDeleted> then
   wanted.connection = connection_.id();
   wanted.name = strip_line_ends(wanted.name);
   if (auto refusal = access().configure_queue(wanted.name)) return then({refusal});
+  wanted.by_administrator = may_use_discarded();
   ask_control<QueueDeleted>(
       connection_,
       [wanted](Control& control, const Reply<QueueDeleted>& reply) {
@@ -239,17 +246,17 @@ void ClientContext::pause_queue(std::string_view name, bool paused, Callback<Err
       std::move(then));
 }
 
-void ClientContext::purge_queue(std::string_view name, Callback<Purged> then) {
+void ClientContext::purge_queue(std::string_view name, bool keep, Callback<Purged> then) {
   ErrorResult error;
   const auto queue = find_readable_queue(name, &error);
   if (!queue) return then({error});
   ask_queue<Purged>(
       connection_, queue->id(),
-      [no_queue = config::no_queue_error(queue->name(), vhost_name()), id = connection_.id()](
-          QueueHost* host, const auto& reply) {
+      [no_queue = config::no_queue_error(queue->name(), vhost_name()), id = connection_.id(),
+       by = user(), keep](QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply({no_queue});
         if (auto refusal = host->check_taker(id, "queue.purge")) return reply({std::move(refusal)});
-        host->purge([reply](std::uint64_t count) { reply({std::nullopt, count}); });
+        host->purge([reply](std::uint64_t count) { reply({std::nullopt, count}); }, by, keep);
       },
       std::move(then));
 }
@@ -263,6 +270,13 @@ std::optional<ReadableQueue> ClientContext::find_readable_queue(std::string_view
   if (*error) return std::nullopt;
   if (const auto id = vhost_->routes->find_queue(stripped))
     return ReadableQueue(*id, std::move(stripped), rights_->version());
+  if (const auto& id = vhost_->routes->tables().discarded_queue;
+      id && stripped == kDiscardedQueue) {
+    // No rights have the version 0, so a new consumer is reviewed once more when it has started.
+    if (may_use_discarded()) return ReadableQueue(*id, std::move(stripped), 0);
+    *error = discarded_queue_error(vhost_name());
+    return std::nullopt;
+  }
   *error = config::no_queue_error(stripped, vhost_name());
   return std::nullopt;
 }

@@ -61,6 +61,8 @@ class ClientContext {
   const std::string& user() const { return identity_.name; }
   bool is_own_user() const { return identity_.source == Identity::Source::kOwn; }
   bool may_impersonate() const { return may_impersonate_; }
+  // Whether it may read, purge or delete the queue leveret.discarded, given the permissions.
+  bool may_use_discarded() const;
   // What the client calls its connection. It may be empty.
   const std::string& client_name() const { return client_name_; }
   TracedClient traced_as(std::uint16_t channel) const;
@@ -120,7 +122,8 @@ class ClientContext {
     ErrorResult error;
     std::uint64_t count = 0;
   };
-  void purge_queue(std::string_view name, Callback<Purged> then);
+  // Without `keep`, the messages do not go to the queue leveret.discarded.
+  void purge_queue(std::string_view name, bool keep, Callback<Purged> then);
   // Pauses the queue's deliveries, or with `paused` false resumes them.
   void pause_queue(std::string_view name, bool paused, Callback<ErrorResult> then);
 

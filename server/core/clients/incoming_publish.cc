@@ -10,6 +10,7 @@
 #include "server/core/auth/auth_service.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/message_stamps.h"
+#include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/tracing.h"
@@ -256,9 +257,12 @@ bool IncomingPublish::send_reply(const queue::MessageRef& message) {
   const auto deliver = [message, to, vhost](Loop& home) {
     if (give_to_requester(home, *to, message)) return;
     if (const auto view = routes_of(home).find(vhost)) {
-      discard(*view, "",
-              {.reason = DiscardReason::kUnroutable,
-               .because = "the requester of a direct reply has left, or cannot receive it"});
+      constexpr Discard kUnanswered{
+          .reason = DiscardReason::kUnroutable,
+          .because = "the requester of a direct reply has left, or cannot receive it"};
+      discard(*view, "", kUnanswered);
+      if (is_kept_at(home, *view, "", kUnanswered))
+        queues_of(home).keeper()->add(vhost, {kUnanswered.reason, kUnanswered.because}, message);
     }
   };
   loop.send(to->loop, Task(deliver));
@@ -332,8 +336,8 @@ Submitted IncomingPublish::enqueue(RoutedPublish& publish, const Routed& routed,
   queue::MessageRef returned;
   if (!is_routed && publish.mandatory) {
     returned = publish.gather ? request_as_sent(*publish.gather, *message) : message;
-  } else if (!is_routed && !routed.too_costly) {
-    discard_unroutable(*message, routed);
+  } else if (!is_routed && !routed.too_costly && discard_unroutable(*message, routed)) {
+    if (const auto published = keep_unroutable(publish, routed, seq)) return {*published, false};
   }
   routed.update_slip(&message);
   routed.remember(message);
@@ -410,14 +414,15 @@ void IncomingPublish::count_lost(std::string_view because) const {
   discard(*connection_.client().vhost(), exchange_, {.because = because});
 }
 
-void IncomingPublish::discard_unroutable(const queue::Message& message,
+bool IncomingPublish::discard_unroutable(const queue::Message& message,
                                          const Routed& routed) const {
   const ClientContext& client = connection_.client();
   const std::string_view exchange = has_fixed_queue() ? exchange_ : message.exchange();
   const std::string_view routing_key = has_fixed_queue() ? routing_key_ : message.routing_key();
   if (routed.filtered || terms_.expects_unroutable) {
     const auto reason = routed.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
-    return discard(*client.vhost(), exchange, {.reason = reason, .intended = true});
+    discard(*client.vhost(), exchange, {.reason = reason, .intended = true});
+    return false;
   }
   const auto describe = [this, &client]() -> UnroutablePublisher {
     const bool is_listed = connection_.kind() != ConnectionKind::kRequest;
@@ -426,6 +431,24 @@ void IncomingPublish::discard_unroutable(const queue::Message& message,
   };
   client.vhost()->tallies->note_unroutable(exchange, routing_key, connection_.id(), describe,
                                            connection_.loop().now());
+  return is_kept_at(connection_.loop(), *client.vhost(), exchange, {DiscardReason::kUnroutable});
+}
+
+std::optional<Published> IncomingPublish::keep_unroutable(const RoutedPublish& publish,
+                                                          const Routed& routed, std::uint64_t seq) {
+  const VhostView& vhost = *connection_.client().vhost();
+  DiscardKeeper& keeper = *queues_of(connection_.loop()).keeper();
+  const DiscardLabel label{DiscardReason::kUnroutable};
+  if (publish.gather || publish.ledger != nullptr || publish.claims || !routed.histories.empty()) {
+    keeper.add(
+        vhost.name, label,
+        publish.gather ? request_as_sent(*publish.gather, *publish.message) : publish.message);
+    return std::nullopt;
+  }
+  const queue::MessageRef copy = keeper.copy_for_publisher(vhost, label, *publish.message);
+  if (!copy) return std::nullopt;
+  // As in any queue, only the confirm of a persistent message waits for the disk.
+  return hand_out(copy, {*vhost.routes->tables().discarded_queue}, copy->persistent() ? seq : 0);
 }
 
 IncomingPublish::RouteAgain IncomingPublish::route_again() const {

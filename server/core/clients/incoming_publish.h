@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -155,7 +156,12 @@ class IncomingPublish {
                                               queue::Message::Parts* parts);
   [[gnu::noinline]] void trace(const queue::MessageRef& message,
                                const std::vector<QueueId>& queues) const;
-  void discard_unroutable(const queue::Message& message, const Routed& routed) const;
+  // Returns true if the message is to be kept.
+  bool discard_unroutable(const queue::Message& message, const Routed& routed) const;
+  // Returns the result of the publish, unless enqueue() has more to do.
+  [[gnu::noinline]] std::optional<Published> keep_unroutable(const RoutedPublish& publish,
+                                                             const Routed& routed,
+                                                             std::uint64_t seq);
   ErrorResult authorize();
   ErrorResult authorize_default_exchange();
   ErrorResult read_gather(std::string_view raw, protocol::BasicProperties* properties);

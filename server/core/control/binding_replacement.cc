@@ -12,7 +12,6 @@
 #include "exchange/types/delayed.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/rule_warnings.h"
-#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace replacement {
@@ -26,7 +25,7 @@ ErrorResult check_destination(Vhost& vhost, const exchange::Binding& binding,
     return config::no_exchange_error(name, vhost.name);
   }
   const QueueRecord* queue = vhost.find_queue(name);
-  if (queue == nullptr || queue->from_arguments->delays || is_key_queue(name))
+  if (queue == nullptr || !is_routable(name, *queue))
     return config::no_queue_error(name, vhost.name);
   if (queue->exclusive && queue->owner != connection) return config::locked_error(name, vhost.name);
   return std::nullopt;

@@ -9,11 +9,11 @@
 #include "exchange/content/subscription.h"
 #include "exchange/types/delayed.h"
 #include "server/core/control/definition_events.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/rule_warnings.h"
 #include "server/core/queues/message_history.h"
-#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace {
@@ -82,7 +82,9 @@ void change_binding(Control& control, const BindingChange& change,
   }
   if (!binding.to_exchange) {
     QueueRecord* queue = vhost->find_queue(binding.destination);
-    if (queue == nullptr || queue->from_arguments->delays || is_key_queue(binding.destination)) {
+    if (queue != nullptr && queue->from_arguments->holds_discards)
+      return reply(control.loop, discarded_queue_error(change.vhost));
+    if (queue == nullptr || !is_routable(binding.destination, *queue)) {
       return missing(config::no_queue_error(binding.destination, change.vhost));
     }
     if (queue->deleting) return queue->after_delete.push_back(control.turn.with_actor(again));

@@ -80,6 +80,8 @@ std::optional<Drift> drift_of(const Control& control, const config::QueueDefinit
   Vhost* vhost = control.vhosts.find(queue.vhost);
   const QueueRecord* record = vhost == nullptr ? nullptr : vhost->find_queue(queue.name);
   if (record == nullptr || record->deleting) return drift(kMissing, "");
+  if (record->from_arguments->holds_discards)
+    return drift(kConflict, "the broker keeps discarded messages under this name");
   if (record->exclusive) return drift(kConflict, describe_flag_change("exclusive", false));
   if (record->durable != queue.durable)
     return drift(kConflict, describe_flag_change("durable", queue.durable));

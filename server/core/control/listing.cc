@@ -149,8 +149,7 @@ std::vector<ListedBinding> list_bindings(const Control& control, const Selection
   std::vector<ListedBinding> all;
   const auto add_default = [&](const Vhost& vhost, const std::string& queue,
                                const QueueRecord& record) {
-    if (!record.from_arguments->delays && !is_key_queue(queue))
-      all.push_back({{"", queue, false, queue}, vhost.name});
+    if (is_routable(queue, record)) all.push_back({{"", queue, false, queue}, vhost.name});
   };
   const auto nothing = [](const Vhost&) {};
   if (end == BindingEnd::kSource && which.name.value_or("").empty())

@@ -9,6 +9,7 @@
 #include "config/model/exchange_rules.h"
 #include "exchange/types/delayed.h"
 #include "server/core/control/delay_queues.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/file_origins.h"
 #include "server/core/control/key_queues.h"
@@ -78,6 +79,7 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
   for (const config::StoredQueue& queue : stored.queues) {
     Vhost& vhost = require_vhost(control, queue.definition.vhost);
     if (is_waiting_queue(queue.definition.name)) continue;
+    if (load_discarded_queue(control, vhost, queue)) continue;
     if (mqtt::load_ledger(control, vhost, queue)) continue;
     if (load_delay_queue(control, vhost, queue) || load_key_queue(control, vhost, queue)) continue;
     QueueDeclaration wanted;

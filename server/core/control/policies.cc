@@ -21,22 +21,30 @@ void use_default_limit(std::uint64_t limit, std::optional<std::int64_t>* setting
 Policies::Policies(const config::Configuration& configuration)
     : policies_(configuration.definitions.policies, configuration.definitions.operator_policies),
       compatibility_(configuration.settings.compatibility),
-      mqtt_(configuration.settings.mqtt) {}
+      mqtt_(configuration.settings.mqtt),
+      discarded_(configuration.settings.discarded) {}
 
 bool Policies::follow_settings(const config::Settings& settings) {
   const auto used = [this] {
     return std::tuple(compatibility_.overflow_drops, compatibility_.rabbitmq4_quorum_queues,
-                      mqtt_.session_max_messages, mqtt_.session_max_bytes);
+                      mqtt_.session_max_messages, mqtt_.session_max_bytes, discarded_.max_age_ms);
   };
   const auto before = used();
   compatibility_ = settings.compatibility;
   mqtt_ = settings.mqtt;
+  discarded_ = settings.discarded;
   return used() != before;
 }
 
 config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string& name,
                                           const config::QueueSettings& from_arguments) const {
   if (from_arguments.delays || is_key_queue(name)) return {from_arguments, {}};
+  if (from_arguments.holds_discards) {
+    config::QueueSettings own;
+    own.holds_discards = true;
+    if (discarded_.max_age_ms > 0) own.message_ttl_ms = discarded_.max_age_ms;
+    return {own, {}};
+  }
   const auto target = config::target_of(from_arguments.type);
   config::EffectiveQueue result =
       config::effective_queue(from_arguments, policies_.match(vhost.name, target, name),
@@ -67,8 +75,10 @@ bool Policies::apply_to(const Vhost& vhost, ExchangeRecord* exchange) const {
       policies_.match(vhost.name, config::PolicyTarget::kExchange, spec.name),
       is_router || spec.cache ? protocol::FieldTable(spec.arguments) : protocol::FieldTable());
   if (!is_router) now.router = {};
-  const bool differs =
-      now.alternate_exchange != spec.alternate_exchange || now.router != spec.router;
+  const config::DiscardReasons expected = now.policy.expected_discards();
+  const bool differs = now.alternate_exchange != spec.alternate_exchange ||
+                       now.router != spec.router || expected != spec.expected_discards;
+  spec.expected_discards = expected;
   spec.alternate_exchange = std::move(now.alternate_exchange);
   spec.router = std::move(now.router);
   exchange->policy = std::move(now.policy);

@@ -30,11 +30,13 @@ class Policies {
   }
   // Returns true if the settings change what in_force() returns.
   bool follow_settings(const config::Settings& settings);
+  bool keeps_discards() const { return discarded_.max_bytes > 0; }
 
  private:
   config::PolicySet policies_;
   config::Compatibility compatibility_;
   config::MqttSettings mqtt_;
+  config::DiscardedSettings discarded_;
 };
 
 // `fresh`: of an object that is new, about which nothing is said unless a policy applies.

@@ -85,6 +85,10 @@ void PolicySweep::step() {
     const auto& [kind, vhost_name, prefix] = at->first;
     Vhost* vhost = control_.vhosts.find(vhost_name);
     if (vhost == nullptr) continue;
+    if (kind == ObjectKind::kExchange &&
+        vhost->routes.set_expected_at_default_exchange(
+            control_.policies.of_default_exchange(*vhost).expected_discards()))
+      control_.turn.changed(*vhost);
     const bool is_complete = kind == ObjectKind::kQueue
                                  ? sweep(*vhost, vhost->queues, prefix, at->second)
                                  : sweep(*vhost, vhost->exchanges, prefix, at->second);

@@ -8,11 +8,14 @@
 #include <utility>
 
 #include "config/model/refusals.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/waiting_queues.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/discard_keeper.h"
+#include "server/core/queues/discarded_format.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/stored_keys.h"
 #include "server/runtime/loop/ask.h"
@@ -53,6 +56,8 @@ class QueueDeletion : public std::enable_shared_from_this<QueueDeletion> {
   void carry_out(Loop& home, const Reply<QueueDeleted>& reply);
   void finish(const QueueDeleted& result);
 
+  // Whether the messages go to the queue leveret.discarded.
+  bool keeps_messages(Loop& home, QueueHost& host) const;
   void undo_forget();
   void erase(Vhost& vhost);
   // The database has forgotten a queue that stays. Tries until it has it again; then() runs after
@@ -75,7 +80,9 @@ class QueueDeletion : public std::enable_shared_from_this<QueueDeletion> {
   const QueueId id_;
   const Reply<QueueDeleted> reply_;
   const std::string actor_ = control_.turn.actor();
-  bool forgotten_ = false;  // by the database, with these:
+  bool with_vhost_ = false;    // The vhost is deleted, too.
+  std::uint64_t drained_ = 0;  // ready messages that check() has taken; used on the queue's loop
+  bool forgotten_ = false;     // by the database, with these:
   std::vector<std::string> exchanges_;
   std::vector<exchange::Binding> bindings_;
 };
@@ -98,18 +105,33 @@ void QueueDeletion::start() {
   if (std::exchange(queue->deleting, true)) {
     return queue->after_delete.push_back([self = shared_from_this()] { self->start(); });
   }
+  with_vhost_ = own_vhost().leaving;
   if (queue->store_id == 0) return ask_home(&QueueDeletion::carry_out, &QueueDeletion::finish);
   ask_home(&QueueDeletion::check, &QueueDeletion::forget);
 }
 
+bool QueueDeletion::keeps_messages(Loop& home, QueueHost& host) const {
+  constexpr DiscardReason kReason = DiscardReason::kQueueDeleted;
+  return host.core().keeps(kReason) && !with_vhost_ &&
+         !queues_of(home).waiting_queues().target_intends(id_, {kReason});
+}
+
 void QueueDeletion::check(Loop& home, const Reply<QueueDeleted>& reply) {
-  const auto look = [&home, id = id_, wanted = wanted_, reply] {
-    QueueDeleted checked;
-    if (QueueHost* host = queues_of(home).find(id)) {
-      checked.error = host->refuse_delete(wanted.if_unused, wanted.if_empty);
-      if (!checked.error) host->begin_deletion(wanted.if_empty);
-    }
-    reply(home, checked);
+  const auto look = [this, self = shared_from_this(), &home, reply] {
+    QueueHost* host = queues_of(home).find(id_);
+    if (host == nullptr) return reply(home, {});
+    if (auto error = host->refuse_delete(wanted_.if_unused, wanted_.if_empty))
+      return reply(home, {std::move(error)});
+    host->begin_deletion(wanted_.if_empty);
+    const auto drained = [self, &home, reply](std::uint64_t ready) {
+      self->drained_ = ready;
+      reply(home, {});
+    };
+    // With if-empty the deletion may still be refused, so the unacked messages must stay.
+    const bool is_draining = !wanted_.if_empty && keeps_messages(home, *host) &&
+                             queues_of(home).keeper()->drains().start(
+                                 *host, DiscardReason::kQueueDeleted, actor_, drained);
+    if (!is_draining) reply(home, {});
   };
   // What has died in the queue is still its own until it is durable elsewhere. On a full disk that
   // may take hours, and the deletion may be what frees the disk.
@@ -152,9 +174,16 @@ void QueueDeletion::undo_forget() {
 void QueueDeletion::carry_out(Loop& home, const Reply<QueueDeleted>& reply) {
   QueueHost* host = queues_of(home).find(id_);
   if (host == nullptr) return reply(home, {});
-  const auto prepared = host->prepare_delete(wanted_.if_unused, wanted_.if_empty);
-  if (!prepared.error) queues_of(home).remove(id_);
-  reply(home, {prepared.error, prepared.ready});
+  if (auto error = host->refuse_delete(wanted_.if_unused, wanted_.if_empty))
+    return reply(home, {std::move(error)});
+  const bool keeps = keeps_messages(home, *host);
+  if (!keeps) host->core().set_kept_reasons({});
+  const std::uint64_t ready = drained_ + host->prepare_delete(false, false, actor_).ready;
+  const queue::store::QueueKey key = host->store_key();
+  queues_of(home).remove(id_);
+  const auto answer = [&home, reply, ready] { reply(home, {std::nullopt, ready}); };
+  if (!keeps || store_is_full(home)) return answer();
+  queues_of(home).dead_letters().when_gone(key, answer);
 }
 
 void QueueDeletion::finish(const QueueDeleted& result) {
@@ -165,6 +194,8 @@ void QueueDeletion::finish(const QueueDeleted& result) {
   const auto waiting = std::exchange(queue->after_delete, {});
   let_bind(own_vhost());
   if (!result.error) erase(own_vhost());
+  if (!result.error && wanted_.name == kDiscardedQueue)
+    review_discarded_queue(control_, own_vhost());
   const auto answer = [reply = reply_, result](Loop& loop) { reply(loop, result); };
   if (result.error && forgotten_) {
     store_again(answer);
@@ -280,6 +311,8 @@ void delete_queue(Control& control, const DeleteQueue& wanted, const Reply<Queue
                              [again](const protocol::AmqpError&) { again(); });
   }
   if (queue->deleting) return queue->after_delete.push_back(again);
+  if (queue->from_arguments->holds_discards && !wanted.by_administrator)
+    return reply(control.loop, {discarded_queue_error(wanted.vhost), 0});
   if (is_waiting_queue(wanted.name)) {
     return reply(
         control.loop,

@@ -10,6 +10,7 @@
 // conditions hold, the database forgets it, and only then its home loop empties it. Whoever wants
 // to consume in between waits. A queue that was to go only if it is empty stays if a message has
 // come in between, and is stored again before that is confirmed.
+// If its messages are kept, the first step moves them, because a crash after the second drops them.
 namespace leveret::server {
 
 void delete_queue(Control& control, const DeleteQueue& wanted, const Reply<QueueDeleted>& reply);

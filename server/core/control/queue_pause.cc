@@ -4,6 +4,7 @@
 #include <string>
 
 #include "config/model/refusals.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/rows.h"
 
 namespace leveret::server {
@@ -11,6 +12,7 @@ namespace {
 
 ErrorResult check_pause(const QueuePause& wanted, const QueueRecord& record) {
   if (record.exclusive) return config::locked_error(wanted.name, wanted.vhost);
+  if (record.in_force->holds_discards) return discarded_queue_error(wanted.vhost);
   const auto refuse = [&wanted](const std::string& reason) {
     return config::precondition_error(
         std::string(wanted.paused ? "cannot pause" : "cannot resume") + " queue '" + wanted.name +

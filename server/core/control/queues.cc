@@ -6,11 +6,11 @@
 
 #include "config/model/refusals.h"
 #include "server/core/control/definition_events.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/mqtt_sessions.h"
 #include "server/core/control/rows.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/mqtt_names.h"
-#include "server/core/queues/stored_keys.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -31,6 +31,7 @@ ErrorResult compare_queue(const Vhost& vhost, const QueueRecord& record,
     return config::locked_error(wanted.name, vhost.name);
   }
   if (wanted.passive) return std::nullopt;
+  if (record.from_arguments->holds_discards) return discarded_queue_error(vhost.name);
   if (record.durable != wanted.durable) {
     return inequivalent_flag("durable", wanted.name, vhost.name, wanted.durable, record.durable);
   }
@@ -206,7 +207,8 @@ void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, Q
   control.loop.send(record.id.loop, Task([identity, settings = record.in_force](Loop& home) {
                       queues_of(home).add(identity, *settings);
                     }));
-  if (!record.from_arguments->delays && !is_key_queue(wanted.name)) {
+  if (record.from_arguments->holds_discards) vhost.routes.set_discarded_queue(record.id);
+  if (is_routable(wanted.name, record)) {
     vhost.routes.put_queue(wanted.name, record.id, queue::stores_every_message(*record.in_force));
     emit_queue_created(control.turn, vhost, wanted.name, record);
   }
@@ -223,7 +225,8 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   if (auto* owner = control.connections.find(record.owner)) owner->exclusive_queues.erase(name);
   control.homes.release(record.id);
   ++control.churn[NodeCount::kQueueDeleted];
-  const bool is_visible = !record.from_arguments->delays && !is_key_queue(name);
+  const bool is_visible = is_routable(name, record);
+  if (record.from_arguments->holds_discards) vhost.routes.set_discarded_queue(std::nullopt);
   const config::QueueType type = record.from_arguments->type;
   vhost.queues.erase(name);
   control.turn.changed(vhost);

@@ -7,6 +7,7 @@
 #include "server/core/control/apply.h"
 #include "server/core/control/cluster_id.h"
 #include "server/core/control/definition_events.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/file_origins.h"
 #include "server/core/control/vhosts.h"
 #include "server/runtime/loop/call.h"
@@ -63,6 +64,7 @@ void Registry::follow(const config::Configuration& configuration) {
   follow_file(control_, configuration);
   follow_policies(all);
   apply_configuration(control_, applied);
+  for (const auto& [name, vhost] : control_.vhosts.all()) review_discarded_queue(control_, *vhost);
   publish_all();
   control_.turn.started() ? control_.sweep.step() : control_.sweep.finish();
 }
@@ -104,6 +106,12 @@ void Registry::publish(const config::Catalog& catalog, const config::Catalog& or
   orphans_.set(orphans);
   in_force_.set(catalog);
   emit_catalog_events(control_.turn, *before, catalog);
+  each_difference(before->vhosts, catalog.vhosts,
+                  [this](const auto& key, const auto* old, const auto*) {
+                    Vhost* added = old == nullptr ? control_.vhosts.find(key[0]) : nullptr;
+                    if (added != nullptr && added->queues.empty())
+                      review_discarded_queue(control_, *added);
+                  });
   on_change_(*before, catalog);
 }
 

@@ -59,6 +59,7 @@ struct DeleteQueue {
   ConnectionId connection;
   bool if_unused = false;
   bool if_empty = false;
+  bool by_administrator = false;
 };
 
 struct QueueDeleted {

@@ -1,6 +1,7 @@
 #include "server/core/control/rows.h"
 
 #include "exchange/types/delayed.h"
+#include "server/core/control/discarded_queues.h"
 
 namespace leveret::server {
 
@@ -50,7 +51,9 @@ config::QueueDefinition to_definition(const Vhost& vhost, const std::string& nam
 }
 
 config::Change put_change(const Vhost& vhost, const std::string& name, const QueueRecord& queue) {
-  return config::put_queue(to_definition(vhost, name, queue), queue.store_id, queue.origin,
+  config::QueueDefinition definition = to_definition(vhost, name, queue);
+  if (queue.from_arguments->holds_discards) definition.name = kStoredDiscardedQueue;
+  return config::put_queue(definition, queue.store_id, queue.origin,
                            {.paused = queue.from_arguments->paused,
                             .knows_redelivery_arguments = !queue.is_legacy,
                             .previous_arguments = queue.previous_arguments});

@@ -3,10 +3,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/core/queues/discarded_format.h"
 #include "server/core/queues/stored_keys.h"
 #include "server/core/queues/waiting_queues.h"
 
 namespace leveret::server {
+
+bool is_routable(std::string_view name, const QueueRecord& queue) {
+  return !queue.from_arguments->delays && !queue.from_arguments->holds_discards &&
+         !is_key_queue(name);
+}
 
 ExchangeRecord* Vhost::find_exchange(std::string_view exchange) {
   const auto at = exchanges.find(exchange);
@@ -32,7 +38,9 @@ std::size_t Vhost::queue_count() const {
        at != queues.end() && is_waiting_queue(at->first); ++at) {
     ++waiting;
   }
-  return queues.size() - key_queue_count() - waiting -
+  const auto named = queues.find(kDiscardedQueue);
+  const bool has_discarded = named != queues.end() && named->second.from_arguments->holds_discards;
+  return queues.size() - key_queue_count() - waiting - (has_discarded ? 1 : 0) -
          static_cast<std::size_t>(std::count_if(exchanges.begin(), exchanges.end(), delays));
 }
 

@@ -60,6 +60,9 @@ struct QueueRecord {
   std::vector<std::function<void()>> after_delete;
 };
 
+// False for the broker's own queues, which have no bindings, policies or events.
+bool is_routable(std::string_view name, const QueueRecord& queue);
+
 struct BindingOrder {
   bool operator()(const exchange::Binding& a, const exchange::Binding& b) const {
     return a.identity() < b.identity();
@@ -89,7 +92,7 @@ struct Vhost {
   ExchangeRecord* find_exchange(std::string_view exchange);
   QueueRecord* find_queue(const std::string& queue);
   QueueRecord* find_queue(const std::string& queue, const QueueId& id);
-  // Without the queues of delayed exchanges, and without key queues.
+  // Without the broker's own queues.
   std::size_t queue_count() const;
   std::size_t key_queue_count() const;
 };

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "config/model/exchange_types.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/exchanges.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/queues/stored_keys.h"
@@ -102,7 +103,10 @@ void remove_vhost(Control& control, const std::string& name, const Reply<ErrorRe
   vhost->leaving = true;
   const auto go_on = [&control, name, reply, again](const ErrorResult& error) {
     if (!error) return again();
-    if (Vhost* same = control.vhosts.find(name)) same->leaving = false;
+    if (Vhost* same = control.vhosts.find(name)) {
+      same->leaving = false;
+      review_discarded_queue(control, *same);
+    }
     reply(control.loop, error);
   };
   delete_delayed_exchanges(control, *vhost);

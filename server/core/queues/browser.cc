@@ -163,13 +163,18 @@ void QueueBrowser::begin_move(std::span<const queue::Entry> shown) {
   });
 }
 
-std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown, bool moved) {
+std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown, bool moved,
+                                   const std::string& user) {
   std::uint64_t removed = 0;
   with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
     host.core().set_moving({});
-    removed = host.remove(shown, moved);
+    removed = host.remove(shown, moved, user);
     queue::store::QueueStore& store = store_of(home_);
-    store.when_settled(host.store_key(), [&store, done] { store.when_durable(done); });
+    // Messages that are kept are settled when they arrive in the queue leveret.discarded.
+    queues_of(home_).dead_letters().when_gone(
+        host.store_key(), [&store, key = host.store_key(), done] {
+          store.when_settled(key, [&store, done] { store.when_durable(done); });
+        });
   });
   return removed;
 }

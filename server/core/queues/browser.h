@@ -43,7 +43,8 @@ class QueueBrowser {
   // Call it before these are copied to another queue. It lasts until remove().
   void begin_move(std::span<const queue::Entry> shown);
   // Drops those that are still ready, and returns how many once that is durable.
-  std::uint64_t remove(const std::vector<queue::Entry>& shown, bool moved = false);
+  std::uint64_t remove(const std::vector<queue::Entry>& shown, bool moved = false,
+                       const std::string& user = "");
 
  private:
   std::vector<queue::Entry> next_of_stream();

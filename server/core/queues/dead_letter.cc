@@ -11,6 +11,7 @@
 #include "server/core/gather/responder.h"
 #include "server/core/queues/death_history.h"
 #include "server/core/queues/delayed_message.h"
+#include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/joint_publish.h"
@@ -78,31 +79,62 @@ void DeadLetters::count_published(const Letter& letter, const Route& route) {
     vhost->tallies->count("", FlowCount::kUnmatched);
 }
 
-void DeadLetters::count_lost(const Letter& letter, QueueLosses::Cause cause) {
-  if (!letter.delayed)
-    return discard(loop_, {letter.queue_id, letter.vhost, cause, letter.exchange, letter.key()});
-  const auto vhost = routes_of(loop_).find(letter.vhost);
-  if (vhost == nullptr) return;
-  if (cause != QueueLosses::Cause::kNoRoute)
-    return discard(*vhost, letter.exchange, delayed_discard(cause));
-  vhost->tallies->note_unroutable(letter.exchange, letter.key(), ConnectionId(), nullptr,
-                                  loop_.now());
+bool DeadLetters::count_lost(const Letter& letter, QueueLosses::Cause cause, bool taken) {
+  std::optional<DiscardLabel> kept;
+  if (!letter.delayed) {
+    kept = discard(loop_, {letter.queue_id, letter.vhost, cause, letter.exchange, letter.key()});
+    if (kept) kept->queue = letter.queue;
+  } else if (const auto vhost = routes_of(loop_).find(letter.vhost)) {
+    Discard what{DiscardReason::kUnroutable};
+    if (cause == QueueLosses::Cause::kNoRoute) {
+      vhost->tallies->note_unroutable(letter.exchange, letter.key(), ConnectionId(), nullptr,
+                                      loop_.now());
+    } else {
+      what = delayed_discard(cause);
+      discard(*vhost, letter.exchange, what);
+    }
+    if (is_kept_at(loop_, *vhost, letter.exchange, what)) {
+      kept = DiscardLabel{.reason = what.reason,
+                          .because = what.because,
+                          .queue = letter.admitted_to ? letter.routing_key : "",
+                          .is_delayed = !letter.admitted_to};
+    }
+  }
+  if (!kept) return false;
+  queue::Effect effect = letter.effect;
+  effect.appended &= !taken && !effect.kept;
+  queues_of(loop_).keeper()->add(letter.vhost, std::move(*kept), letter.source, effect);
+  return effect.appended;
 }
 
-void DeadLetters::count_unrouted(const Letter& letter, const Routed& routed) {
+bool DeadLetters::count_unrouted(const Letter& letter, const Routed& routed) {
   using enum QueueLosses::Cause;
   if (!routed.filtered) return count_lost(letter, kNoRoute);
-  count_lost(letter, routed.duplicate ? kDuplicate : kFiltered);
+  return count_lost(letter, routed.duplicate ? kDuplicate : kFiltered);
 }
 
-void DeadLetters::count_outcome(const Letter& letter, const LetterOutcome& outcome) {
+bool DeadLetters::count_outcome(const Letter& letter, const LetterOutcome& outcome, bool taken) {
   using enum QueueLosses::Cause;
   // Its queue still has it.
-  if (letter.effect.kept && !outcome.offered) return;
-  if (outcome.refused) return count_lost(letter, kRefused);
-  if (outcome.cycle) return count_lost(letter, kCycle);
+  if (letter.effect.kept && !outcome.offered) return false;
+  if (outcome.refused) return count_lost(letter, kRefused, taken);
+  if (outcome.cycle) return count_lost(letter, kCycle, taken);
   // Its queues were deleted after it was routed.
-  if (!outcome.offered) count_lost(letter, kNoRoute);
+  return !outcome.offered && count_lost(letter, kNoRoute);
+}
+
+std::pair<std::function<void()>, std::function<void()>> DeadLetters::begin_move(
+    queue::store::QueueStore::Key source) {
+  loop_.assert_home();
+  return {[this, number = moving_.begin()] { moving_.end(number); }, begin_leaving(source)};
+}
+
+std::function<void()> DeadLetters::begin_leaving(queue::store::QueueStore::Key source) {
+  return [this, source, number = leaving_[source].begin()] {
+    UnderWay& leaving = leaving_[source];
+    leaving.end(number);
+    if (!leaving.any()) leaving_.erase(source);
+  };
 }
 
 void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {
@@ -116,11 +148,7 @@ void DeadLetters::publish_across_loops(const Letter& letter, JointLetter joint,
                                        const std::vector<QueueId>& targets) {
   joint.source = letter.source;
   joint.dead = letter.effect;
-  joint.durable = [this, source = letter.source, number = leaving_[letter.source].begin()] {
-    UnderWay& leaving = leaving_[source];
-    leaving.end(number);
-    if (!leaving.any()) leaving_.erase(source);
-  };
+  joint.durable = begin_leaving(letter.source);
   dead_letter_jointly(loop_, joint, targets);
 }
 
@@ -210,10 +238,7 @@ bool DeadLetters::publish(const Letter& letter) {
   }
   if (letter.delayed) return publish_delayed(letter);
   const std::optional<Route> route = find_route(letter, false);
-  if (!route) {
-    count_lost(letter, QueueLosses::Cause::kNoExchange);
-    return false;
-  }
+  if (!route) return count_lost(letter, QueueLosses::Cause::kNoExchange);
   if (route->routed.too_costly) return true;
   count_published(letter, *route);
   const queue::MessageRef message = copy(letter, *route);
@@ -225,10 +250,8 @@ bool DeadLetters::publish(const Letter& letter) {
 
 bool DeadLetters::publish_delayed(const Letter& letter) {
   const auto vhost = routes_of(loop_).find(letter.vhost);
-  if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) {
-    count_lost(letter, QueueLosses::Cause::kNoExchange);
-    return false;
-  }
+  if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange))
+    return count_lost(letter, QueueLosses::Cause::kNoExchange);
   Resumed resumed = resume(*letter.effect.message);
   const std::vector<std::string_view> extra(resumed.extra_keys.begin(), resumed.extra_keys.end());
   exchange::RouteRequest request{letter.exchange,
@@ -258,7 +281,8 @@ void DeadLetters::publish_here(const Letter& letter, const queue::MessageRef& me
       outcome.cycle = true;
     }
   }
-  count_outcome(letter, outcome);
+  // The letter is not stored in its old queue, so there is nothing to settle.
+  count_outcome(letter, outcome, /*taken=*/true);
 }
 
 void DeadLetters::publish_once(const Letter& letter, const queue::MessageRef& message,
@@ -266,15 +290,15 @@ void DeadLetters::publish_once(const Letter& letter, const queue::MessageRef& me
                                const std::function<bool(const QueueHost&)>& takes) {
   const std::vector<QueueId> targets = targets_;
   if (targets.empty()) {
-    count_unrouted(letter, routed);
+    if (count_unrouted(letter, routed)) return;
   } else if (letter.effect.appended || letter.delayed || routed.claims || has_remote(targets)) {
     JointLetter joint;
     joint.message = message;
     joint.takes = takes;
     joint.claims = routed.claims;
     if (letter.delayed) joint.when_full = letter.admitted_to ? WhenFull::kEnter : WhenFull::kWait;
-    joint.answered = [this, letter](const LetterOutcome& outcome) {
-      count_outcome(letter, outcome);
+    joint.answered = [this, letter](const LetterOutcome& outcome, bool taken) {
+      return count_outcome(letter, outcome, taken);
     };
     joint.moved = [this, number = moving_.begin()] { moving_.end(number); };
     return publish_across_loops(letter, std::move(joint), targets);

@@ -71,6 +71,9 @@ class DeadLetters {
   // Runs when all that are on their way out of that queue now are on stable storage elsewhere: it
   // may be forgotten then. Never, if the store fails before.
   void when_gone(queue::store::QueueStore::Key source, std::function<void()> then);
+  // Makes the two functions above wait for a move. Returns JointLetter::moved and ::durable for it.
+  std::pair<std::function<void()>, std::function<void()>> begin_move(
+      queue::store::QueueStore::Key source);
 
  private:
   struct Letter {
@@ -117,7 +120,7 @@ class DeadLetters {
   // The message as the queues get it.
   static queue::MessageRef copy(const Letter& letter, const Route& route);
   bool has_remote(const std::vector<QueueId>& targets) const;
-  // False: nowhere to go.
+  // False: the caller must settle the letter.
   bool publish(const Letter& letter);
   bool publish_delayed(const Letter& letter);
   // Brings the message to its targets_ and takes it out of its queue. `takes`: whether a queue is
@@ -132,10 +135,12 @@ class DeadLetters {
   // Counts the letter at its dead-letter exchange, when it is certain that it is published.
   void count_published(const Letter& letter, const Route& route);
   // Counts the letter as lost in the queue where it has died, or a delayed message at its exchange.
-  void count_lost(const Letter& letter, QueueLosses::Cause cause);
-  void count_unrouted(const Letter& letter, const Routed& routed);
+  // These three return true if the DiscardKeeper will settle the letter, which it never does for
+  // one that another queue has `taken`.
+  bool count_lost(const Letter& letter, QueueLosses::Cause cause, bool taken = false);
+  bool count_unrouted(const Letter& letter, const Routed& routed);
   // Counts one loss if any of the letter's queues has not got it.
-  void count_outcome(const Letter& letter, const LetterOutcome& outcome);
+  bool count_outcome(const Letter& letter, const LetterOutcome& outcome, bool taken);
 
   // Letters that their queues keep.
   void publish_kept(const Letter& letter);
@@ -146,6 +151,7 @@ class DeadLetters {
   void publish_kept_jointly(const Letter& letter, const Route& route, std::uint64_t number);
   // Does not find the queue if it has been deleted.
   void fail(const Letter& letter);
+  std::function<void()> begin_leaving(queue::store::QueueStore::Key source);
   // Has one record move the letter, on whichever loops its targets live.
   void publish_across_loops(const Letter& letter, JointLetter joint,
                             const std::vector<QueueId>& targets);

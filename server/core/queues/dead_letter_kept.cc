@@ -124,7 +124,9 @@ void DeadLetters::publish_kept_jointly(const Letter& letter, const Route& route,
   count_published(letter, route);
   joint.takes = [route](const QueueHost& host) { return route.leads_to(host); };
   joint.when_full = WhenFull::kEnter;
-  joint.answered = [this, letter](const LetterOutcome& outcome) { count_outcome(letter, outcome); };
+  joint.answered = [this, letter](const LetterOutcome& outcome, bool taken) {
+    return count_outcome(letter, outcome, taken);
+  };
   joint.moved = [this, number] { moving_.end(number); };
   joint.settle_kept = [this, letter](bool taken) -> std::optional<queue::Effect> {
     QueueHost* source = queues_of(loop_).find(letter.queue_id);

@@ -1,8 +1,13 @@
 #include "server/core/queues/discards.h"
 
+#include <string>
+#include <utility>
+
+#include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
 namespace {
@@ -59,12 +64,16 @@ void discard(QueueHost& queue, Discard what) {
   queue.statistics().losses().discards.add(what);
 }
 
-void discard_refused(QueueHost& queue) {
+void discard_refused(Loop& loop, QueueHost& queue, const queue::MessageRef& message) {
   const config::QueueSettings& settings = queue.settings();
   if (settings.overflow == config::Overflow::kRejectPublishDlx && settings.dead_letter_exchange)
     return;
-  discard(queue, {.reason = DiscardReason::kOverflow,
-                  .because = "the queue was full, and the publisher does not use confirms"});
+  constexpr Discard kRefused{
+      .reason = DiscardReason::kOverflow,
+      .because = "the queue was full, and the publisher does not use confirms"};
+  discard(queue, kRefused);
+  if (queue.core().keeps(kRefused.reason))
+    queues_of(loop).keeper()->add(queue.identity().vhost, label_of(queue, kRefused), message);
 }
 
 void discard(const VhostView& vhost, std::string_view exchange, const Discard& what) {
@@ -78,22 +87,74 @@ void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what) {
   });
 }
 
-void discard(Loop& loop, const LostDeadLetter& letter) {
+std::optional<DiscardLabel> discard(Loop& loop, const LostDeadLetter& letter) {
   Discard what = dead_letter_discard(letter.cause);
   what.dead_letter = true;
   QueueHost* source = queues_of(loop).find(letter.source);
+  std::optional<DiscardLabel> kept;
+  if (is_keeping(loop) && !what.intended &&
+      (source == nullptr || !source->settings().expected_discards[index_of(what.reason)]))
+    kept = DiscardLabel{what.reason, what.because};
   if (source == nullptr) {
     if (const auto vhost = routes_of(loop).find(letter.vhost))
       discard(*vhost, letter.exchange, what);
-    return;
+    return kept;
   }
   discard(*source, what);
-  if (what.intended) return;
+  if (what.intended) return kept;
   ++queues_of(loop).totals()[static_cast<std::size_t>(source->settings().type)].lost_dead_letters;
   QueueLosses& losses = source->statistics().losses();
   ++losses.counts[FlowCount::kDeadLettersLost];
   losses.exchange = letter.exchange;
   losses.routing_key = letter.routing_key;
+  return kept;
+}
+
+bool is_keeping(const Loop& loop) {
+  const DiscardKeeper* keeper = queues_of(loop).keeper();
+  return keeper != nullptr && keeper->max_bytes() > 0;
+}
+
+config::DiscardReasons kept_reasons(const QueueIdentity& queue,
+                                    const config::QueueSettings& settings) {
+  if (queue.exclusive_owner != ConnectionId() || settings.type == config::QueueType::kStream ||
+      settings.holds_discards || is_key_queue(queue.name))
+    return {};
+  config::DiscardReasons kept = ~settings.expected_discards;
+  kept.reset(index_of(DiscardReason::kDuplicate));
+  if (!queue.durable) kept.reset(index_of(DiscardReason::kPurged));
+  if (!queue.durable || is_intended(queue, settings, {DiscardReason::kQueueDeleted}))
+    kept.reset(index_of(DiscardReason::kQueueDeleted));
+  return kept;
+}
+
+bool is_kept_at(const Loop& loop, const VhostView& vhost, std::string_view exchange,
+                const Discard& what) {
+  if (what.intended || !is_keeping(loop)) return false;
+  const exchange::RouteTables& tables = vhost.routes->tables();
+  if (exchange.empty()) return !tables.expected_at_default_exchange[index_of(what.reason)];
+  const exchange::Exchange* found = tables.find_exchange(exchange);
+  return found == nullptr || !found->expected_discards[index_of(what.reason)];
+}
+
+DiscardLabel label_of(const QueueHost& queue, const Discard& what) {
+  DiscardLabel label{what.reason, what.because};
+  const std::string& name = queue.identity().name;
+  if (is_waiting_queue(name)) {
+    label.queue = name.substr(kWaitingQueuePrefix.size());
+  } else if (queue.settings().delays) {
+    label.is_delayed = true;
+  } else {
+    label.queue = name;
+  }
+  return label;
+}
+
+void keep_dropped(Loop& loop, const QueueHost& queue, const queue::Effect& effect) {
+  DiscardKeeper& keeper = *queues_of(loop).keeper();
+  DiscardLabel label = label_of(queue, {effect.discarded});
+  label.user = keeper.drains().user();
+  keeper.add(queue.identity().vhost, std::move(label), queue.store_key(), effect);
 }
 
 }  // namespace leveret::server

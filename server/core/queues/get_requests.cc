@@ -53,7 +53,7 @@ bool GetRequests::take_first_fitting(const Request& request,
 }
 
 bool GetRequests::try_answer(const Request& request) {
-  if (queues_of(loop_).lease_expired()) return false;
+  if (queues_of(loop_).lease_expired() || host_.is_draining()) return false;
   EffectsLease effects(loop_);
   std::optional<queue::MessageQueue::Got> got;
   if (!take_first_fitting(request, &got, effects.get())) {

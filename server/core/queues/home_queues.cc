@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/loss_register.h"
 #include "server/core/queues/message_field_reader.h"
 #include "server/core/queues/publishing.h"
@@ -39,6 +40,7 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
   loop.at(Step::kDeliver, [this] {
     deliver();
     waiting_queues_.admit();
+    if (keeper_) keeper_->proceed();
   });
   loop.at(Step::kCloseQueues, [this] {
     for_each([](QueueHost& host) {
@@ -47,7 +49,17 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
       host.report_discards();
     });
   });
-  loop.busy_while([this] { return may_deliver() || waiting_queues_.is_due(); });
+  loop.busy_while([this] {
+    return may_deliver() || waiting_queues_.is_due() || (keeper_ && keeper_->is_due());
+  });
+}
+
+HomeQueues::~HomeQueues() = default;
+
+void HomeQueues::keep_discards(std::uint64_t max_bytes, DiscardBudget& budget) {
+  loop_.assert_home();
+  if (!keeper_ && max_bytes > 0) keeper_ = std::make_unique<DiscardKeeper>(loop_, budget);
+  if (keeper_) keeper_->set_max_bytes(max_bytes);
 }
 
 void HomeQueues::add(const QueueIdentity& identity, const config::QueueSettings& settings) {
@@ -67,8 +79,9 @@ void HomeQueues::remove(const QueueId& id) {
   queues_[id.index].reset();
 }
 
-void HomeQueues::discard_for_deleted_queue() {
+void HomeQueues::discard_for_deleted_queue(const QueueId& id, const queue::MessageRef& message) {
   loop_.assert_home();
+  if (keeper_) keeper_->drains().add_late(id, message);
   if (losses_ != nullptr && of_deleted_queues_.unreported.empty()) {
     loop_.call_at(loop_.now(), [this](Loop&) {
       losses_->record({}, std::exchange(of_deleted_queues_.unreported, {}));

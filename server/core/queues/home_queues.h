@@ -15,7 +15,9 @@
 
 namespace leveret::server {
 
+class DiscardKeeper;
 class LossRegister;
+struct DiscardBudget;
 
 // Observes each publish and each effect in the queues of a loop, just before it happens. The
 // simulator uses this to track what must survive a crash.
@@ -36,6 +38,7 @@ class HomeQueues {
   using OnIdle = std::function<void(const QueueIdentity&, bool expired)>;
 
   HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher = nullptr);
+  ~HomeQueues();
 
   // Returns null if the queue has been deleted. REQUIRES: id.loop is this loop.
   QueueHost* find(const QueueId& id) const {
@@ -75,7 +78,11 @@ class HomeQueues {
   // Before the loop runs. The register must outlive the loop's last iteration.
   void set_loss_register(LossRegister& losses) { losses_ = &losses; }
   // Counts a message whose queue was deleted after it was routed.
-  void discard_for_deleted_queue();
+  void discard_for_deleted_queue(const QueueId& id, const queue::MessageRef& message);
+  // Applies discarded.max_bytes. The budget must outlive the loop's last iteration.
+  void keep_discards(std::uint64_t max_bytes, DiscardBudget& budget);
+  // Null if keeping has never been on.
+  DiscardKeeper* keeper() const { return keeper_.get(); }
   // Null in simulations.
   LossRegister* loss_register() const { return losses_; }
 
@@ -130,6 +137,7 @@ class HomeQueues {
   TotalsByType totals_;
   LossRegister* losses_ = nullptr;
   DiscardTally of_deleted_queues_;
+  std::unique_ptr<DiscardKeeper> keeper_;
   std::vector<std::unique_ptr<queue::Effects>> idle_effects_;
   const std::unique_ptr<queue::FieldReader> field_reader_;
   std::vector<QueueId> dirty_;

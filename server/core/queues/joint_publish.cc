@@ -94,7 +94,7 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
     QueueHost* host = queues_of(loop).find(id);
     if (host == nullptr) {
       // A dead letter or a delayed message is counted by its outcome.
-      if (!joint.durable) queues_of(loop).discard_for_deleted_queue();
+      if (!joint.durable) queues_of(loop).discard_for_deleted_queue(id, joint.message);
       continue;
     }
     if (joint.takes && !joint.takes(*host)) {
@@ -120,7 +120,7 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
             ? queues_of(loop).waiting_queues().publish_unwritten(*host, joint.message)
             : host->publish_unwritten(joint.message, joint.when_full == WhenFull::kEnter);
     part.note(*host, accepted);
-    if (!accepted && joint.is_unconfirmed) discard_refused(*host);
+    if (!accepted && joint.is_unconfirmed) discard_refused(loop, *host, joint.message);
     if (waits_for_key) host->on_lease_changed();  // sets the hold to what it was
     part.stored_apart |= host->settings().delays || host->settings().deduplicates;
   }
@@ -340,13 +340,13 @@ void dead_letter_jointly(Loop& loop, const JointLetter& letter,
   joint->finish = [letter](Loop& home, const Joint& done) {
     const std::optional<queue::Effect> settle =
         letter.settle_kept ? letter.settle_kept(done.taken) : letter.dead;
-    if (settle) {
+    const bool is_taken_over = letter.answered && letter.answered(done.outcome, done.taken);
+    if (settle && !is_taken_over) {
       write_letter(home, done, letter.source, *settle);
     } else {
       store_of(home).write_held(done.recorded(), done.all());
     }
     if (done.lacks_keys()) store_keys_afterwards(home, done, [] {});
-    if (letter.answered) letter.answered(done.outcome);
     letter.moved();
   };
   // Until its record is written a saved state must have the letter. One that is kept is in its

@@ -71,7 +71,9 @@ struct JointLetter {
   // returns its settlement, or nothing if there is none.
   std::function<std::optional<queue::Effect>(bool taken)> settle_kept;
   WhenFull when_full = WhenFull::kRefuse;
-  std::function<void(const LetterOutcome&)> answered;  // may be empty
+  // Called before the record, with whether any queue has taken the letter. Returns true if the
+  // record must not settle `dead`, because the DiscardKeeper will. May be empty.
+  std::function<bool(const LetterOutcome&, bool taken)> answered;
   // As in JointPublish.
   std::shared_ptr<exchange::DeduplicationClaims> claims;
 };

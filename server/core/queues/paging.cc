@@ -5,6 +5,7 @@
 
 #include "queue/memory_count.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/stream_host.h"
 
@@ -66,8 +67,10 @@ void Paging::page_out() {
   hold_deliveries(held > plan_.delivery_budget ||
                   (memory_low_ && held > plan_.delivery_budget / 2) ||
                   (holds_deliveries_ && held > plan_.delivery_budget / kBudgetPart * 7));
-  const bool overflows =
-      journal_of(loop_).commit_point().store().journal_overflows() || streams_of(loop_).is_behind();
+  const DiscardKeeper* keeper = queues_of(loop_).keeper();
+  const bool overflows = journal_of(loop_).commit_point().store().journal_overflows() ||
+                         streams_of(loop_).is_behind() ||
+                         (keeper != nullptr && keeper->holds_publishers());
   if (store_of(loop_).pages_being_written() > 0) return hold_publishers(overflows || far_over);
   hold_publishers(overflows);
   if (held <= budget / 2) smaller_pages_ = 0;

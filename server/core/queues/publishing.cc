@@ -36,13 +36,13 @@ void publish_and_answer(Loop& home, const queue::MessageRef& message, const Queu
   for (const QueueId& id : queues) {
     QueueHost* host = queues_of(home).find(id);
     if (host == nullptr) {
-      queues_of(home).discard_for_deleted_queue();
+      queues_of(home).discard_for_deleted_queue(id, message);
       continue;
     }
     awaits_original |= host->has_unwritten_original();
     if (host->publish(message)) continue;
     answer.accepted = false;
-    if (answer.publish_seq == 0) discard_refused(*host);
+    if (answer.publish_seq == 0) discard_refused(home, *host, message);
   }
   if (record.close() && answer.publish_seq != 0)
     return confirm_when_durable(home, answer, awaits_original);
@@ -100,13 +100,13 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
     // A queue that is gone counts as done, as in RabbitMQ.
     QueueHost* host = queues_of(loop).find(id);
     if (host == nullptr) {
-      queues_of(loop).discard_for_deleted_queue();
+      queues_of(loop).discard_for_deleted_queue(id, message);
       continue;
     }
     awaits_original |= host->has_unwritten_original();
     if (!host->publish(message)) {
       published.refused = true;
-      if (seq == 0) discard_refused(*host);
+      if (seq == 0) discard_refused(loop, *host, message);
     }
     if (host->has_backlog())
       published.lag = std::max(published.lag, lag_of(loop, *host, *message, queues.size() > 1));

@@ -228,7 +228,7 @@ void QueueDispatcher::end_handover(std::uint64_t number) {
 
 void QueueDispatcher::update_hold() {
   loop_.assert_home();
-  core_.hold_deliveries(in_handover_ || queues_of(loop_).lease_expired());
+  core_.hold_deliveries(in_handover_ || host_.is_draining() || queues_of(loop_).lease_expired());
 }
 
 }  // namespace leveret::server

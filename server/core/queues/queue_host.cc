@@ -9,6 +9,7 @@
 #include "server/core/queues/dead_letter.h"
 #include "server/core/queues/delayed_message.h"
 #include "server/core/queues/delivery_count.h"
+#include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
@@ -50,6 +51,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
     if (auto rule = mqtt::make_qos0_rule(loop_, identity_))
       core_.set_expendable_rule(std::move(rule));
   }
+  review_keeping(settings);
   if (restored) restore(std::move(*restored));
   on_lease_changed();
   schedule_timer();
@@ -86,17 +88,19 @@ QueueState QueueHost::report(bool with_details) {
   report_discards();
   QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
   const queue::Deaths deaths = core_.take_deaths();
-  statistics_.count_drops(deaths);
+  if (!settings().holds_discards) statistics_.count_drops(deaths);
   QueueTotals added{{}, deaths};
   statistics_.report(&state, &added.counts);
   // A message that waits for room is counted when it enters its target.
-  if (!is_waiting_queue(identity_.name)) totals += added;
+  if (!is_waiting_queue(identity_.name) && !settings().holds_discards) totals += added;
   state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.bytes_in_memory() +
                  state.depth.unacked_bytes;
   state.selection = core_.selection_counts();
   // Totals need the segments of a stream, and the report of a queue with groups logs warnings.
   if (!with_details && !stream_ && !state.selection) return state;
   state.balance = core_.balance();
+  if (core_.keeps(DiscardReason::kPurged))
+    state.keeps_purged = queues_of(loop_).keeper()->drains().can_keep(*this);
   state.could_deliver = core_.consumers().any_ready();
   state.history = statistics_.history();
   dispatcher_->report(&state);
@@ -105,7 +109,8 @@ QueueState QueueHost::report(bool with_details) {
 
 void QueueHost::report_discards() {
   loop_.assert_home();
-  if (is_key_queue(identity_.name)) return;
+  // A kept message was counted when it was first discarded.
+  if (is_key_queue(identity_.name) || settings().holds_discards) return;
   for (Discard what : core_.take_discards()) {
     const bool is_deletion = what.reason == DiscardReason::kQueueDeleted;
     // prepare_delete() counts the messages of a stream, of which the core has only the newest.
@@ -135,13 +140,18 @@ void QueueHost::report_discards() {
     losses->record({identity_.vhost, "queue", identity_.name}, discards);
 }
 
-std::uint64_t QueueHost::remove(std::span<const queue::Entry> shown, bool moved) {
+std::uint64_t QueueHost::remove(std::span<const queue::Entry> shown, bool moved,
+                                const std::string& user) {
   loop_.assert_home();
   EffectsLease effects(loop_);
   std::uint64_t removed = 0;
   for (const queue::Entry& entry : shown)
     removed += core_.remove(entry, effects.get(), moved) ? 1 : 0;
-  execute(*effects);
+  if (DiscardKeeper* keeper = queues_of(loop_).keeper()) {
+    keeper->drains().execute_for(user, *this, *effects);
+  } else {
+    execute(*effects);
+  }
   queues_of(loop_).mark_dirty(*this);
   return removed;
 }
@@ -248,7 +258,7 @@ std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
   loop_.assert_home();
   // A page that was read for a client must stay in memory until that client has got its messages.
   constexpr MonotonicMs kInUseMs = 1000;
-  const bool in_use = stream_ || dispatcher_->has_consumers() || !gets_.empty() ||
+  const bool in_use = stream_ || dispatcher_->has_consumers() || !gets_.empty() || is_draining() ||
                       loop_.now() - statistics_.delivered_at() < kInUseMs;
   if (in_use) sizes.keep_bytes = std::max<std::uint64_t>(sizes.keep_bytes, 1);
   EffectsLease effects(loop_);
@@ -271,21 +281,43 @@ void QueueHost::unmark_rest() {
   execute(*effects);
 }
 
-void QueueHost::purge(std::function<void(std::uint64_t)> answer) {
+void QueueHost::purge(const std::function<void(std::uint64_t)>& answer, const std::string& user,
+                      bool keep) {
   loop_.assert_home();
+  const auto answer_when_durable = [&store = store_of(loop_), key = store_key_,
+                                    answer](std::uint64_t count) {
+    // If another loop writes a message's record, the message is settled only after that write.
+    store.when_settled(key, [&store, answer, count] {
+      // A failed write stops the broker. The client gets no answer, as a restart undoes the purge.
+      store.when_durable([answer, count](bool durable) {
+        if (durable) answer(count);
+      });
+    });
+  };
+  if (keep && core_.keeps(DiscardReason::kPurged)) {
+    DiscardKeeper& keeper = *queues_of(loop_).keeper();
+    if (keeper.drains().start(*this, DiscardReason::kPurged, user, answer_when_durable)) return;
+    keeper.count_not_kept(counts().ready);
+  }
   EffectsLease effects(loop_);
   const std::uint64_t count = core_.purge(effects.get());
   execute(*effects);
   // An empty queue also waits, because the acks that emptied it may not be durable yet.
   if (identity_.store_id == 0) return answer(count);
-  queue::store::QueueStore& store = store_of(loop_);
-  // If another loop writes a message's record, the message is settled only after that write.
-  store.when_settled(store_key_, [&store, answer = std::move(answer), count] {
-    // A failed write stops the broker. The client gets no answer, as a restart undoes the purge.
-    store.when_durable([answer, count](bool durable) {
-      if (durable) answer(count);
-    });
-  });
+  answer_when_durable(count);
+}
+
+void QueueHost::review_keeping(const config::QueueSettings& settings) {
+  loop_.assert_home();
+  core_.set_kept_reasons(is_keeping(loop_) ? kept_reasons(identity_, settings)
+                                           : config::DiscardReasons());
+}
+
+void QueueHost::count_drain(int change) {
+  loop_.assert_home();
+  drains_ += change;
+  dispatcher_->on_lease_changed();
+  if (!is_draining()) queues_of(loop_).mark_dirty(*this);
 }
 
 void QueueHost::touch() {
@@ -327,6 +359,7 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
   const bool pause_changes = settings.paused != core_.settings().paused;
   EffectsLease effects(loop_);
   if (stream_) stream_->apply_settings(settings);
+  review_keeping(settings);
   core_.apply_settings(StreamHost::core_settings(settings), loop_.now(), effects.get());
   execute(*effects);
   // After a pause begins, the gets that wait for the disk are answered, too.
@@ -382,7 +415,9 @@ void QueueHost::execute(queue::Effects& effects) {
         store_of(loop_).page_out(store_key_, effect.page);
         break;
       case queue::Effect::Kind::kPageIn:
-        store_of(loop_).page_in(store_key_, effect.page);
+        if (DiscardKeeper* keeper = queues_of(loop_).keeper();
+            keeper == nullptr || !keeper->defers_read(*this, effect.page))
+          store_of(loop_).page_in(store_key_, effect.page);
         break;
       case queue::Effect::Kind::kPageGone:
         store_of(loop_).page_gone(store_key_);
@@ -390,6 +425,10 @@ void QueueHost::execute(queue::Effects& effects) {
       case queue::Effect::Kind::kDeadLetter:
         if (effect.appended && !effect.kept) statistics_.count_persistent(-1);
         queues_of(loop_).dead_letters().add(*this, effect);
+        break;
+      case queue::Effect::Kind::kDiscard:
+        if (effect.appended) statistics_.count_persistent(-1);
+        keep_dropped(loop_, *this, effect);
         break;
       case queue::Effect::Kind::kCancelConsumer:
         if (!stream_) dispatcher_->drop(effect.consumer);
@@ -421,7 +460,8 @@ std::optional<protocol::AmqpError> QueueHost::refuse_delete(bool if_unused, bool
   return std::nullopt;
 }
 
-QueueHost::DeleteResult QueueHost::prepare_delete(bool if_unused, bool if_empty) {
+QueueHost::DeleteResult QueueHost::prepare_delete(bool if_unused, bool if_empty,
+                                                  const std::string& user) {
   loop_.assert_home();
   if (auto error = refuse_delete(if_unused, if_empty)) return {std::move(error), 0};
   EffectsLease effects(loop_);
@@ -432,6 +472,8 @@ QueueHost::DeleteResult QueueHost::prepare_delete(bool if_unused, bool if_empty)
     stream_->log().destroy();
     discard(*this, {.reason = DiscardReason::kQueueDeleted, .count = ready, .intended = true});
   }
+  if (core_.keeps(DiscardReason::kQueueDeleted))
+    queues_of(loop_).keeper()->drains().take_rest(*this, user);
   core_.clear_for_deletion(effects.get());
   execute(*effects);
   return {std::nullopt, ready};

@@ -126,9 +126,20 @@ class QueueHost final : public queue::store::StoredQueue {
   // Answers the basic.get requests that no longer have to wait, and schedules a pump().
   void resume_deliveries();
   // See MessageQueue::remove(). Returns how many of the messages were still ready.
-  std::uint64_t remove(std::span<const queue::Entry> shown, bool moved = false);
+  std::uint64_t remove(std::span<const queue::Entry> shown, bool moved = false,
+                       const std::string& user = "");
   // Calls `answer` with the number of purged messages once their removal is durable.
-  void purge(std::function<void(std::uint64_t)> answer);
+  // Without `keep`, they do not go to the queue leveret.discarded.
+  void purge(const std::function<void(std::uint64_t)>& answer, const std::string& user = "",
+             bool keep = true);
+
+  // For the DiscardKeeper and its QueueDrains.
+
+  // Tells the core which discards are kept under these settings.
+  void review_keeping(const config::QueueSettings& settings);
+  void count_drain(int change);
+  // While this is true, no client gets a message.
+  bool is_draining() const { return drains_ > 0; }
 
   // The outcome of dead-lettering. queue::MessageQueue documents these functions.
 
@@ -146,7 +157,7 @@ class QueueHost final : public queue::store::StoredQueue {
   };
   // Cancels the consumers and empties the queue. The caller then removes the queue from the loop.
   // If the result has an error, nothing has changed.
-  DeleteResult prepare_delete(bool if_unused, bool if_empty);
+  DeleteResult prepare_delete(bool if_unused, bool if_empty, const std::string& user = "");
   void begin_deletion(bool if_empty);
   // `stays` is true if the deletion was refused, and false if the queue is about to be removed.
   void end_deletion(bool stays);
@@ -208,6 +219,7 @@ class QueueHost final : public queue::store::StoredQueue {
   std::unique_ptr<PendingDeletion> deletion_;
   DeadlineTimer timer_;
   queue::store::QueueStore::Key store_key_ = 0;
+  int drains_ = 0;
   bool dirty_ = false;
   bool has_expired_ = false;  // x-expires has asked for the deletion
 };

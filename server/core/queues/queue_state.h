@@ -56,6 +56,7 @@ struct QueueState {
   std::optional<std::uint64_t> head_timestamp;
   std::optional<MonotonicMs> head_age_ms;
   bool head_is_dead_letter = false;
+  bool keeps_purged = false;  // A purge moves the messages to the queue leveret.discarded.
   std::optional<std::string> exclusive_tag;
   std::optional<std::string> active_tag;  // of a single active consumer, which is the oldest
   std::vector<std::pair<ConsumerId, std::uint32_t>> unacked_by_consumer;  // oldest first

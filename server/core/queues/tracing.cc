@@ -7,6 +7,7 @@
 #include "protocol/named_properties.h"
 #include "protocol/utf8.h"
 #include "queue/message_view.h"
+#include "server/core/queues/discarded_format.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/unconfirmed_publish.h"
 #include "server/core/queues/vhost_observers.h"
@@ -104,6 +105,11 @@ void trace_publish(Loop& loop, const VhostView& vhost, const TracedClient& clien
 void trace_delivery(Loop& loop, const std::string& vhost, const TracedClient& client,
                     const queue::MessageRef& message, const std::string& queue_name,
                     bool redelivered) {
+  // The readers of the trace need not be administrators.
+  if (queue_name == kDiscardedQueue) {
+    const auto view = routes_of(loop).find(vhost);
+    if (view == nullptr || !view->routes->find_queue(queue_name)) return;
+  }
   if (!is_trace_message(*message))
     schedule_trace(loop, {vhost, "deliver." + queue_name, client, message, redelivered});
 }

@@ -6,6 +6,7 @@
 
 #include "config/model/refusals.h"
 #include "exchange/types/delayed.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/queues.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/routers/control_queue_reader.h"
@@ -54,6 +55,7 @@ ErrorResult Routers::ensure_control_queue(Vhost& vhost, const std::string& excha
   if (name.empty()) return std::nullopt;
   const auto queue = vhost.queues.find(name);
   if (queue == vhost.queues.end()) return create_durable_queue(vhost, name);
+  if (queue->second.from_arguments->holds_discards) return discarded_queue_error(vhost.name);
   if (queue->second.exclusive) return config::locked_error(name, vhost.name);
   const auto reader = readers_.find(queue->second.id);
   if (reader == readers_.end() || reader->second.exchange == exchange) return std::nullopt;

@@ -4,7 +4,6 @@
 #include "exchange/content/subscription.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/rule_warnings.h"
-#include "server/core/queues/stored_keys.h"
 #include "server/core/routers/routers.h"
 #include "server/runtime/process/log_area.h"
 
@@ -72,8 +71,7 @@ std::optional<Refusal> Routers::ensure_recipient(Vhost& vhost, const exchange::E
                     config::refused_error("queue", name, vhost.name, request.user).text};
   if (const auto at = vhost.queues.find(name); at != vhost.queues.end()) {
     const QueueRecord& queue = at->second;
-    if (queue.from_arguments->delays || is_key_queue(name) || readers_.contains(queue.id))
-      return forbidden;
+    if (!is_routable(name, queue) || readers_.contains(queue.id)) return forbidden;
     if (!queue.exclusive) return std::nullopt;
     const auto* owner = control_.connections.find(queue.owner);
     if (owner != nullptr && owner->info.user == request.user) {

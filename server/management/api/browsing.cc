@@ -289,7 +289,8 @@ class Relocation {
     if (restoration_) return restore(entries);
     if (verb_ == "remove") {
       check_source();
-      done_ += dry_run_ ? entries.size() : browser_.remove(entries);
+      done_ +=
+          dry_run_ ? entries.size() : browser_.remove(entries, /*moved=*/false, call_.user.name);
       return;
     }
     Target& to = target(name);

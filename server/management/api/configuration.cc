@@ -139,6 +139,12 @@ HttpResponse get_configuration(Call& call) {
     });
     if (first.event_exchange.enabled)
       out.object("event_exchange", [&] { out.field("vhost", first.event_exchange.vhost); });
+    if (const auto& kept = now->discarded; kept.max_bytes > 0) {
+      out.object("discarded", [&] {
+        out.field("max_bytes", kept.max_bytes)
+            .field("max_age", kept.max_age_ms == 0 ? "unlimited" : with_ms(kept.max_age_ms));
+      });
+    }
     write_access(out, *now);
     write_protocols(out, *now);
   });

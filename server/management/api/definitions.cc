@@ -89,7 +89,9 @@ void export_objects(JsonWriter& out, const Call& call) {
   std::set<config::CatalogKey> queues;
   out.array("queues", [&] {
     for (const QueueRow& row : QueueRows(call.node, which)) {
-      if (row.listed.exclusive_owner != ConnectionId() || !is_exported_name(row.name())) continue;
+      if (row.listed.exclusive_owner != ConnectionId() || row.listed.settings.holds_discards ||
+          !is_exported_name(row.name()))
+        continue;
       queues.insert({row.vhost(), row.name()});
       write(with_explicit_type(row.listed.definition, call));
     }
@@ -176,8 +178,9 @@ Import::Objects existing_objects(BrokerContext& node, const std::vector<ObjectNa
   Import::Objects there;
   Loop& loop = node.loops.control();
   visit_in_batches(loop, names, [&](const ObjectName& it) {
-    for (const ListedQueue& row : list_queues(loop.part<Control>(), {it.vhost, it.name}))
-      there.queues[{it.vhost, it.name}] = row.definition;
+    for (const ListedQueue& row : list_queues(loop.part<Control>(), {it.vhost, it.name})) {
+      if (!row.settings.holds_discards) there.queues[{it.vhost, it.name}] = row.definition;
+    }
     for (const ListedExchange& row : list_exchanges(loop.part<Control>(), {it.vhost, it.name}))
       there.exchanges[{it.vhost, it.name}] = row.definition;
     return 1U;

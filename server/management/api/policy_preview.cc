@@ -56,7 +56,7 @@ class PolicyPreview {
     alone_ = config::PolicySet({policy}, {});
     const std::string warning = deletes ? "" : config::classic_queue_warning(policy);
     for (const QueueRow& queue : QueueRows(call.node, {vhost_})) {
-      if (queue.listed.settings.delays) continue;
+      if (queue.listed.settings.delays || queue.listed.settings.holds_discards) continue;
       add_effect_on(queue);
       // The policy would match this classic queue if it were a quorum queue.
       if (!warning.empty() && queue.listed.settings.type == config::QueueType::kClassic &&

@@ -66,6 +66,7 @@ class QueueAnswer {
       out.field("leader", call_.node.name).field("members", members).field("online", members);
     }
     if (queue.settings.delivery_limit) out.field("delivery_limit", queue.settings.delivery_limit);
+    if (queue.settings.holds_discards) out.field("holds_discards", true);
     if (with_stats_) {
       write_state(out, row);
     } else if (with_totals_) {
@@ -88,7 +89,9 @@ class QueueAnswer {
     out.field("reason", diagnosis.reason(consumer_rows(connections_, queues_)) +
                             describe_blocked_group(call_, row));
     const bool shared = row.listed.exclusive_owner == ConnectionId();
-    call_.write_rights(out, "queue", row.name(), shared);
+    call_.write_rights(
+        out, "queue", row.name(),
+        shared && (!row.listed.settings.holds_discards || call_.has(Role::kAdministrator)));
     write_file_origin(out, call_, &config::Definitions::queues, row.listed.definition);
     out.field("may_send", call_.may(row.vhost(), config::Access::kWrite, "exchange", ""));
     out.array("publishers", [&] {
@@ -135,6 +138,7 @@ class QueueAnswer {
     out.field("message_bytes_ram", state.bytes() - state.bytes_of(depth.paged))
         .field("message_bytes_paged_out", state.bytes_of(depth.paged));
     if (state.stream) write_stream(out, *state.stream);
+    if (state.keeps_purged) out.field("keeps_purged", true);
     if (depth.dead > 0) out.field("messages_dlx", depth.dead);
     if (depth.waiting > 0) out.field("messages_waiting", depth.waiting);
     if (const auto& selection = state.selection) {
@@ -237,7 +241,8 @@ HttpResponse drop_queue(Call& call) {
 
 HttpResponse purge_queue(Call& call) {
   require_found(queue_exists(call));
-  return with_removed_count(call.client().purge_queue(call["name"]));
+  return with_removed_count(
+      call.client().purge_queue(call["name"], call.strict_flag_or("keep", true)));
 }
 
 template <bool paused>

@@ -78,6 +78,7 @@ bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "loss") return !losses_.empty();
   // A stream is meant to grow, and to keep what nobody reads.
   if (queue_.state.stream && has_word(kTroubles, what)) return false;
+  if (settings_.holds_discards && has_word(kTroubles, what)) return false;
   if (what == "full") {
     const bool is_ring_buffer = settings_.overflow == config::Overflow::kDropHead &&
                                 settings_.expected_discards[index_of(DiscardReason::kOverflow)];

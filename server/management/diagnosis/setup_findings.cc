@@ -14,7 +14,6 @@
 #include "config/model/uri_options.h"
 #include "protocol/base/words.h"
 #include "server/core/durability/lost_and_found.h"
-#include "server/core/queues/stored_keys.h"
 #include "server/core/routers/routers.h"
 #include "server/management/ui/texts.h"
 #include "server/runtime/loop/call.h"
@@ -152,7 +151,7 @@ void add_skipped_classic_queue(std::vector<Finding>& all, const BrokerContext& n
         }
         // A broad pattern also matches reply queues, for which nobody wants retries.
         if (queue.in_force->type == config::QueueType::kClassic && !queue.exclusive &&
-            !is_key_queue(name))
+            is_routable(name, queue))
           candidates.emplace_back(name, skipped_policy_key(policy, queue));
       }
     });

@@ -11,6 +11,7 @@
 #include "exchange/content/router_counters.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/core/control/control.h"
+#include "server/core/counters/discard_budget.h"
 #include "server/runtime/loop/call.h"
 
 namespace leveret::server {
@@ -158,6 +159,13 @@ void write_discard_metrics(Exposition& out, const BrokerContext& node, const Que
       out.sample(Exposition::labels({{"reason", reasons[i]}}), static_cast<double>(totals[i]));
     out.single("leveret_messages_lost_total", "Discards that were not intended",
                node.losses().lost());
+    const auto& budget = node.loops.control().part<DiscardBudget>();
+    out.single("leveret_discarded_kept_total", "Discarded messages that were kept",
+               budget.kept.load());
+    out.single("leveret_discarded_not_kept_total", "Discarded messages that could not be kept",
+               budget.not_kept.load());
+    out.single("leveret_discarded_evicted_total", "Kept messages that were deleted for space",
+               budget.evicted.load());
   }
   if (out.view() == Exposition::View::kAggregated) return;
   const auto write = [&](const LossSite& site, const DiscardCounts& counts) {

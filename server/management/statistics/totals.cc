@@ -34,7 +34,7 @@ void visit_all_connections(BrokerContext& node, const ObjectVisitors& visitors) 
 void visit_queues_of(Loop& home, const ObjectVisitors& visitors) {
   constexpr std::size_t kBatch = 1024;
   const auto visit = [&visitors](QueueHost& host) {
-    if (is_key_queue(host.identity().name)) return;
+    if (is_key_queue(host.identity().name) || host.settings().holds_discards) return;
     const QueueState state = host.report(/*with_details=*/false);
     if (visitors.queue) visitors.queue(host, state);
   };

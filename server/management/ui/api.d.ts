@@ -76,6 +76,7 @@ type Queue = Resource &
     may_send: boolean;
     state: 'running' | 'paused';
     paused_by_policy?: string;
+    keeps_purged?: boolean;
     messages_delayed?: number;
     messages_unmatched?: number;
     message_groups?: number;

@@ -136,6 +136,7 @@ std::string sentence(const Effect& effect) {
     case Effect::Kind::kPageOut:
     case Effect::Kind::kPageIn:
     case Effect::Kind::kPageGone:
+    case Effect::Kind::kDiscard:
       break;
   }
   return "?";

@@ -228,6 +228,7 @@ void Script::collect() {
       case Effect::Kind::kPageOut:
       case Effect::Kind::kPageIn:
       case Effect::Kind::kPageGone:
+      case Effect::Kind::kDiscard:
         ADD_FAILURE() << "without a store";
         break;
     }

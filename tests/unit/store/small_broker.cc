@@ -149,6 +149,7 @@ void SmallBroker::execute(Queue& queue, Effects* effects) {
       case Effect::Kind::kAppend:
         queue_store_->append(queue.key, effect);
         break;
+      case Effect::Kind::kDiscard:
       case Effect::Kind::kSettle:
       case Effect::Kind::kDeadLetter:
         queue_store_->settle(queue.key, effect);

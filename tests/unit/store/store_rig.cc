@@ -36,6 +36,7 @@ void StoreRig::Queue::execute(Effects& effects) {
       case Effect::Kind::kAppend:
         rig.loop().append(key, effect);
         break;
+      case Effect::Kind::kDiscard:
       case Effect::Kind::kSettle:
         rig.loop().settle(key, effect);
         break;

@@ -73,7 +73,7 @@ void on_purge(Channel& channel, std::string_view args) {
   const auto name = channel.resolve_queue_name(purge.queue);
   if (!name) return;
   channel.session().client().purge_queue(
-      *name, [&channel, nowait = purge.nowait](const ClientContext::Purged& result) {
+      *name, /*keep=*/true, [&channel, nowait = purge.nowait](const ClientContext::Purged& result) {
         if (result.error) return channel.fail(*result.error);
         if (nowait) return;
         channel.reply(

@@ -20,7 +20,11 @@ Queues:
       if-empty: boolean=false Fails if the queue has messages.
       if-unused: boolean=false Fails if the queue has consumers.
     204: &removed empty The header `x-message-count` has the number of deleted ready messages.
-  DELETE /api/queues/{vhost}/{queue}/contents: {summary: Purge a queue, 204: *removed}
+  DELETE /api/queues/{vhost}/{queue}/contents:
+    summary: Purge a queue
+    query:
+      keep: boolean=true With false, the messages do not go to the queue `leveret.discarded`.
+    204: *removed
   PUT /api/queues/{vhost}/{queue}/pause: {summary: Pause the deliveries of a queue, 204: empty}
   PUT /api/queues/{vhost}/{queue}/resume: {summary: Resume a paused queue, 204: empty, 400: Error A policy pauses the queue.}
 

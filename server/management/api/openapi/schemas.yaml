@@ -89,6 +89,8 @@ Queue:
   online: string[]
   state: running|paused
   paused_by_policy: string
+  holds_discards: boolean True for the broker's own queue `leveret.discarded`.
+  keeps_purged: boolean True if a purge would now move the messages to the queue `leveret.discarded`.
   policy: string?
   operator_policy: string?
   effective_policy_definition: object
@@ -145,7 +147,6 @@ Queue:
   may_configure: &may boolean With `explain`, whether the requesting user has this permission.
   may_write: *may
   may_read: *may
-  holds_discards: boolean True for the broker's own queue `leveret.discarded`.
   may_send: boolean With `explain`, whether the requesting user may publish to the default exchange.
   incoming: Placeholder
   deliveries: Placeholder

@@ -144,8 +144,10 @@ void purge_queue(const Invocation& call) {
   const server::HttpResponse before =
       call.send("GET", "queues/{v}/{1}?columns=messages_waiting", "");
   const JsonFields queue = JsonFields::parse(before.status == 200 ? before.body : "{}");
-  const std::string deleted(
-      call.ask("DELETE", "queues/{v}/{1}/contents").header("x-message-count"));
+  const std::string deleted(call.ask("DELETE", call.has("no-keep")
+                                                   ? "queues/{v}/{1}/contents?keep=false"
+                                                   : "queues/{v}/{1}/contents")
+                                .header("x-message-count"));
   if (queue.has("messages_waiting")) {
     fmt::print(stderr,
                "The purge has left {} that waited for room. To delete these too, run "
@@ -246,7 +248,8 @@ CommandGroup message_commands() {
        .summary = "Delete all ready messages of a queue",
        .description = "Unacked messages stay. On a terminal, it asks first.",
        .example = "purge_queue orders",
-       .options = {kYesOption},
+       .options = {{"no-keep", "", "Do not keep the messages in the queue leveret.discarded."},
+                   kYesOption},
        .announcement = "Purging queue '{1}' in vhost '{v}'",
        .run = purge_queue},
   };

@@ -12,6 +12,7 @@ import { section, tabs, tell, vhostNote, withIcon } from '../parts/blocks.js';
 import { flowChart } from '../parts/chart.js';
 import { ADDRESS_COLUMN, CONSUMER_COLUMNS, clientLink } from '../parts/client-columns.js';
 import { featureBadges } from '../parts/features.js';
+import { checkField } from '../parts/fields.js';
 import { agreed, deleteButton } from '../parts/forms.js';
 import { sayFeatures, settingTable } from '../parts/settings.js';
 import { numberColumn, pagedList, table, textColumn } from '../parts/table.js';
@@ -19,12 +20,13 @@ import { numberColumn, pagedList, table, textColumn } from '../parts/table.js';
 /** @param {string} path */
 async function purge(path) {
   /** @type {Queue} */
-  const { name, messages_ready: n, messages_unacknowledged: held } = await read(path);
+  const { name, messages_ready: n, messages_unacknowledged: held, keeps_purged: keeps } = await read(path);
   if (!n) return tell(t('messages.none'));
-  const question = t('queue.purge_question', { n, name });
-  if (!(await agreed(held ? `${question} ${t('queue.purge_rest', { held })}` : question, t('remove.verb', { n }))))
-    return;
-  await request('DELETE', `${path}/contents`);
+  const question = t(keeps ? 'queue.purge_question_kept' : 'queue.purge_question', { n, name });
+  const text = held ? `${question} ${t('queue.purge_rest', { held })}` : question;
+  const keep = checkField('queue.purge_keep', true);
+  if (!(await agreed(text, t('remove.verb', { n }), keeps ? keep.node : ''))) return;
+  await request('DELETE', `${path}/contents${keep.value ? '' : '?keep=false'}`);
   tell(t('queue.purged', { name }));
   goTo();
 }

@@ -1,0 +1,22 @@
+#pragma once
+
+#include <string_view>
+
+#include "server/core/control/control.h"
+
+// The definition of each vhost's queue leveret.discarded; see queues/discarded_format.h. Control
+// loop only.
+namespace leveret::server {
+
+// The queue's name in the database, which no client can declare. An earlier release takes it for
+// the key queue of a deleted exchange and deletes it, instead of showing it to every user.
+inline constexpr std::string_view kStoredDiscardedQueue = "amq.deduplication-amq.discarded";
+
+// Creates the queue if keeping is on and the name is free. If keeping is off, deletes an empty one.
+void review_discarded_queue(Control& control, Vhost& vhost);
+// Returns false if that is another queue.
+bool load_discarded_queue(Control& control, Vhost& vhost, const config::StoredQueue& stored);
+// The refusal of everything but an administrator's request to read, purge or delete the queue.
+protocol::AmqpError discarded_queue_error(std::string_view vhost);
+
+}  // namespace leveret::server
