@@ -47,7 +47,7 @@ module(frontends/stomp clients auth net loop process)
 module(links/amqp_client amqp clients auth net loop)
 module(links/link_loops net loop)
 module(links/transfer link_loops amqp_client clients control auth net loop process)
-module(links/shovels transfer link_loops amqp_client clients control auth net loop process)
+module(links/shovels transfer link_loops amqp_client clients control queues auth net loop process)
 module(links/federation transfer link_loops amqp_client clients control queues auth net loop process)
 
 module(management/statistics COLD mqtt retained replication clients control queues durability alarms auth loop process counters)

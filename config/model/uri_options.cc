@@ -15,7 +15,7 @@ namespace {
 
 constexpr auto kLinkUriOptions = std::to_array<std::string_view>(
     {"heartbeat", "connection_timeout", "auth_mechanism", "cacertfile", "certfile", "keyfile",
-     "password", "verify", "server_name_indication", "keep_routing"});
+     "password", "verify", "server_name_indication", "keep_routing", "migration"});
 
 std::string first_ignored_option(const std::string& key, const std::vector<Url>& uris) {
   for (const Url& uri : uris) {

@@ -76,6 +76,9 @@ ErrorResult IncomingPublish::check_changed(std::string_view reply_address,
   if (has_fixed_queue()) {
     parts->exchange = named_exchange_;
     parts->routing_key = named_routing_key_;
+    parts->persistent |= connection_.client().stores_transient();
+    if (parts->persistent && !has_disk_room(parts->body_size))
+      return disk_full_error(parts->body_size);
     // The queues that a CC header names got their copies when the message was first published.
     extra_keys_.clear();
     require_all_ = false;

@@ -91,7 +91,7 @@ std::vector<ListedQueue> list_queues(const Control& control, const Selection& wh
   const auto add = [&](const Vhost& vhost, const std::string& name, const QueueRecord& record) {
     if (is_key_queue(name)) return;
     all.push_back({to_definition(vhost, name, record), record.id, record.owner, record.policy,
-                   *record.in_force});
+                   *record.in_force, record.store_id});
   };
   const auto nothing = [](const Vhost&) {};
   walk_objects(control, which, &Vhost::queues, cursor, nothing, add);

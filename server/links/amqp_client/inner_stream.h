@@ -13,11 +13,11 @@ namespace leveret::server {
 
 // An AMQP connection of a shovel to this broker, which needs no port and no password. The same
 // shovel code then serves local and remote ends, and a local end goes through a ClientContext like
-// any client. `host`: where the user is said to be. `fixed_queue`: see ClientContext. Any thread.
-// `frame_max`: in place of limits.frame_max.
+// any client. `host`: where the user is said to be. `fixed_queue` and `stores_transient`: see
+// ClientContext. Any thread. `frame_max`: in place of limits.frame_max.
 // *name gets the name under which the connection is listed. Throws std::system_error.
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               const std::string& fixed_queue,
+                               const std::string& fixed_queue, bool stores_transient,
                                std::optional<std::uint32_t> frame_max, std::string* name);
 
 }  // namespace leveret::server

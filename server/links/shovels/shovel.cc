@@ -5,6 +5,9 @@
 #include <string_view>
 #include <utility>
 
+#include "server/core/queues/mqtt_names.h"
+#include "server/links/shovels/migration_source.h"
+
 namespace leveret::server {
 namespace {
 
@@ -14,6 +17,9 @@ LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
                       "Shovel " + definition.name};
   if (keeps_routing(context.settings))
     context.fixed_queue = context.settings.destination.queue.value_or("");
+  // MQTT would deliver a stored message of QoS 0 with QoS 1.
+  context.stores_transient =
+      is_migration(context.settings) && !mqtt::is_subscriber_queue(context.fixed_queue);
   return context;
 }
 
@@ -53,7 +59,11 @@ LinkTime Shovel::step() {
     if (stop_) end();
     if (has_ended() || !position_->try_acquire())
       return LinkClock::now() + std::chrono::milliseconds(20);
-    source_ = std::make_unique<ShovelSource>(context_, *position_, progress_);
+    if (is_migration(settings())) {
+      source_ = std::make_unique<MigrationSource>(context_, progress_);
+    } else {
+      source_ = std::make_unique<ShovelSource>(context_, *position_, progress_);
+    }
     transfer_ = std::make_unique<Transfer>(context_, *source_, rights_, progress_);
   }
   if (drain_ || has_expired()) transfer_->stop(kDrainTimeMax);

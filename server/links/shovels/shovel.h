@@ -67,7 +67,7 @@ class Shovel final : public LinkTask {
   std::atomic<bool> stop_{false};
   std::atomic<bool> drain_{false};
   // Null while the shovel does not own the position.
-  std::unique_ptr<ShovelSource> source_;
+  std::unique_ptr<LinkSource> source_;
   std::unique_ptr<Transfer> transfer_;
 };
 

@@ -48,7 +48,7 @@ void LinkEnd::begin_attempt() {
       frame_max = AmqpClient::kFrameBytesMax;
     return log_in(open_inner_stream(context_.services.loops, rights.identity_for(uri()),
                                     rights.host(), is_destination_ ? context_.fixed_queue : "",
-                                    frame_max, &local_name_));
+                                    context_.stores_transient, frame_max, &local_name_));
   }
   // A resolver may need several of its own timeouts to reach a name server that works.
   deadline_ = LinkClock::now() + std::chrono::minutes(1);

@@ -28,7 +28,8 @@ struct LinkContext {
   config::ParameterDefinition parameter;  // the link acts as its maker
   config::ShovelSettings settings;
   std::string connection_name;
-  std::string fixed_queue = {};  // of the destination; see ClientContext::fixed_queue()
+  std::string fixed_queue = {};   // of the destination; see ClientContext::fixed_queue()
+  bool stores_transient = false;  // see ClientContext::stores_transient()
   // If there is one, its maker must be allowed to use the two ends as well.
   std::optional<config::ParameterDefinition> second_parameter = {};
   // What errors call the two ends.

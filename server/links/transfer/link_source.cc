@@ -22,7 +22,7 @@ std::string message_digest(const ShovelMessage& message) {
 void LinkSource::consume(AmqpClient& client, const std::string& queue, const std::string& tag,
                          std::string arguments, const AmqpClient::OnRefusal& on_refusal) {
   const std::int64_t remaining = progress_.remaining;
-  std::uint16_t prefetch = context_.settings.prefetch;
+  std::uint16_t prefetch = prefetch_limit();
   if (remaining > 0 && remaining < prefetch) prefetch = static_cast<std::uint16_t>(remaining);
   client.request(protocol::BasicQos{0, prefetch, false});
   // The link holds messages for as long as the destination is down. Only Leveret reads 0 as

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -49,6 +50,14 @@ class LinkSource {
   virtual void save() {}
   // While this is true, flush() is not called, so the prefetch limit stops the deliveries.
   virtual bool withholds_acks() const { return false; }
+  // Called in each step that moves messages. While it is false, the held messages wait.
+  virtual bool may_publish() { return true; }
+  // Why the source is waiting for the destination, or empty.
+  virtual std::string obstacle() const { return ""; }
+  // Called in place of advance() while the link stops. It has to cancel() the consumer soon.
+  virtual void wind_down(AmqpClient& client) { cancel(client); }
+  // How long a link that stops goes on forwarding. `usual` is 0 for a deletion or a shutdown.
+  virtual std::chrono::seconds drain_time(std::chrono::seconds usual) const { return usual; }
   // The last requests before a close at which every delivery has been acknowledged.
   virtual void finish(AmqpClient& /*client*/) {}
 
@@ -86,6 +95,7 @@ class LinkSource {
   // The destination has confirmed the oldest message. `next`: the oldest one now, or null.
   virtual void note_oldest_confirmed(const ShovelMessage& /*message*/,
                                      const ShovelMessage* /*next*/) {}
+  virtual std::uint16_t prefetch_limit() const { return context_.settings.prefetch; }
   void count_done();
 
   // Digests of messages that were confirmed after their source connection was lost. Each entry

@@ -184,7 +184,14 @@ bool keeps_routing(const config::ShovelSettings& shovel) {
   return value_or(shovel.destination.uris.front().query, "keep_routing") == "true";
 }
 
+bool is_migration(const config::ShovelSettings& shovel) {
+  return value_or(shovel.destination.uris.front().query, "migration") == "true";
+}
+
 std::string ShovelRights::check(const config::ShovelSettings& shovel) const {
+  if (is_migration(shovel) && (!keeps_routing(shovel) || !shovel.source.queue ||
+                               shovel.delete_after != config::ShovelSettings().delete_after))
+    throw ShovelNotAllowed("migration needs keep_routing and src-queue, and no src-delete-after");
   if (keeps_routing(shovel)) {
     const config::ShovelSettings::End& to = shovel.destination;
     if (!to.queue || to.uris.size() != 1 || !to.uris.front().host.empty())

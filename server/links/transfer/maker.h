@@ -77,5 +77,7 @@ bool uses_external_login(const Url& uri);
 // Whether messages keep their exchange and routing key in the destination queue: the URI option
 // keep_routing. ShovelRights::check() refuses the option where it cannot work.
 bool keeps_routing(const config::ShovelSettings& shovel);
+// Whether the destination has the URI option `migration`; see MigrationSource.
+bool is_migration(const config::ShovelSettings& shovel);
 
 }  // namespace leveret::server

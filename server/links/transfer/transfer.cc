@@ -60,12 +60,12 @@ bool Transfer::move_messages() {
     enter(Phase::kLastConfirms);
     return true;
   }
-  write_destination();
+  if (source_.may_publish()) write_destination();
   return busy;
 }
 
 void Transfer::stop(std::chrono::seconds drain_time) {
-  stop_at_ = std::min(stop_at_, LinkClock::now() + drain_time);
+  stop_at_ = std::min(stop_at_, LinkClock::now() + source_.drain_time(drain_time));
 }
 
 void Transfer::enter(Phase phase) {
@@ -159,7 +159,7 @@ bool Transfer::read_source() {
 
 void Transfer::steer_source(AmqpClient& client) {
   if (is_stopping()) {
-    source_.cancel(client);
+    source_.wind_down(client);
   } else {
     source_due_at_ =
         source_.advance(client, outbox_.size() == 0 && destination_link_.client() != nullptr);
@@ -225,6 +225,7 @@ Transfer::Condition Transfer::condition() const {
   if (!at_destination.empty())
     return {"terminated", source_is_down ? at_source + "; " + at_destination : at_destination};
   std::string obstacle = outbox_.obstacle();
+  if (obstacle.empty()) obstacle = source_.obstacle();
   if (progress_.blocked) obstacle = "the destination blocks publishers; check its alarms";
   if (!obstacle.empty() && !source_is_down) return {"blocked", std::move(obstacle)};
   if (!at_source.empty()) return {"terminated", at_source};

@@ -119,7 +119,8 @@ class QueueAnswer {
     rates_.message_stats(out, trend);
     if (state.losses) rates_.drops(out, call_.history.losses_of(row));
     if (state.losses) write_discarded(out, state.losses->discards.totals);
-    if (one_ && !state.stream) {
+    if (with_balance_ && !state.stream) {
+      out.field("store_id", row.listed.store_id).field("balance_epoch", state.created_at);
       out.object("balance", [&] {
         out.field("entered", state.balance.entered)
             .field("acknowledged", state.balance.acknowledged);
@@ -193,6 +194,7 @@ class QueueAnswer {
   const bool one_ = call_.parts.contains("name");
   const bool with_stats_ = !call_.asks("disable_stats");
   const bool with_totals_ = call_.asks("enable_queue_totals");
+  const bool with_balance_ = one_ || call_.query("columns").find("balance") != std::string::npos;
   const bool explains_ = call_.asks("explain");
   const std::string only_ = call_.query("only");
   const Rates rates_{call_};

@@ -99,7 +99,9 @@ Queue:
   message_stats: MessageStats
   drops: Drops
   discarded: Discarded
-  balance: Balance What has entered and left the queue since its creation or the broker's start. Not in lists, and not for streams.
+  balance: Balance What has entered and left the queue since its creation or the broker's start. A list has it only if `columns` names it. Not for streams.
+  balance_epoch: integer Comes with `balance`, and changes when its counts start again.
+  store_id: integer Comes with `balance`. It changes if the queue is deleted and declared again, and is 0 if the queue is not stored.
   idle_since: string
   messages_persistent: integer
   messages_paged_out: integer

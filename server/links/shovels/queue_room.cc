@@ -1,0 +1,45 @@
+#include "server/links/shovels/queue_room.h"
+
+#include <optional>
+
+#include "server/core/clients/loop_connections.h"
+#include "server/core/control/control.h"
+#include "server/core/queues/home_queues.h"
+
+namespace leveret::server {
+namespace {
+
+QueueRoom measure_queue_room(Loop& home, const std::optional<QueueId>& id) {
+  QueueRoom room{INT64_MAX, INT64_MAX, !connections_of(home).alarm().empty()};
+  const QueueHost* host = id ? queues_of(home).find(*id) : nullptr;
+  if (host == nullptr) return room;
+  const queue::QueueCounts counts = host->counts();
+  room.messages = host->settings().max_length.value_or(INT64_MAX) -
+                  static_cast<std::int64_t>(counts.ready + counts.dead);
+  room.body_bytes = host->settings().max_length_bytes.value_or(INT64_MAX) -
+                    static_cast<std::int64_t>(counts.ready_bytes);
+  room.has_idle_consumers = counts.ready == 0 && counts.consumers > 0;
+  return room;
+}
+
+}  // namespace
+
+std::shared_ptr<const QueueRoomAnswer> ask_queue_room(const LinkContext& context,
+                                                      const std::string& vhost,
+                                                      const std::string& queue) {
+  auto answer = std::make_shared<QueueRoomAnswer>();
+  context.services.loops.control().post([vhost, queue, answer, waker = context.waker](Loop& loop) {
+    Vhost* found = loop.part<Control>().vhosts.find(vhost);
+    const QueueRecord* record = found == nullptr ? nullptr : found->find_queue(queue);
+    std::optional<QueueId> id;
+    if (record != nullptr) id = record->id;
+    loop.loops().at(id ? id->loop : std::uint16_t{0}).post([id, answer, waker](Loop& home) {
+      answer->room = measure_queue_room(home, id);
+      answer->is_complete = true;
+      waker.wake();
+    });
+  });
+  return answer;
+}
+
+}  // namespace leveret::server
