@@ -130,7 +130,7 @@ class Command:
         url = rabbit.base.replace("://", f"://{USER}@")
         with self.log.open("w") as log:
             self.process = subprocess.Popen([binary().with_name("leveretctl"), "--data-dir", leveret.data, "migrate",
-                                             url, "--password-file", secret, *options],
+                                             url, "--password-file", secret, "--move", ".*", *options],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
         atexit.register(self.process.kill)
 

@@ -18,7 +18,8 @@ test_batch(runtime/process/log_sink core/queues/queue_names core/queues/under_wa
            ha/replication/database_on_disk ha/replication/entry_log ha/replication/manifest ha/replication/operation
            ha/replication/replica ha/replication/warm_standby roles/node_lifecycle core/control/control
            core/control/queue_homes core/control/shared_queue_settings core/control/turn core/control/vhosts)
-test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tools/ctl/terminal tools/ctl/views)
+test_batch(tools/ctl/command_table tools/ctl/errors tools/ctl/rabbitmqadmin tools/ctl/terminal tools/ctl/views
+           tools/ctl/move_rule)
 test_batch(links/transfer/maker links/transfer/outbox links/shovels/position links/transfer/properties
            management/api/endpoints management/api/lists management/api/message_filter
            management/statistics/low_disks management/statistics/trend links/federation/hops)

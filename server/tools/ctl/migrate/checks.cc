@@ -15,6 +15,7 @@
 #include "config/rabbitmq/enabled_plugins.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/migrate/delivery_limits.h"
 
 namespace leveret::ctl::migration {
 namespace {
@@ -180,14 +181,16 @@ class Inspection {
       note(queue,
            "Another broker federates from RabbitMQ. Point its upstream at Leveret before you move "
            "the publishers.");
-    if (queue.sets("message-ttl")) note(queue, "The TTL of a message starts again in Leveret.");
-    if (queue.sets("expires"))
+    if (queue.sets("message-ttl"))
       note(queue,
-           "A queue with an expiry is deleted with its messages if no consumer comes in time.");
+           "The TTL of a moved message starts again. Delay queues keep their messages until they "
+           "are due.");
+    if (queue.sets("expires"))
+      note(queue, "The expiry of a queue in Leveret is renewed only while this command runs.");
     if (queue.type() == "quorum" && is_version_4()) {
       note(queue,
-           "Leveret's quorum queues have priorities without an argument, and a default delivery "
-           "limit, only with compatibility.quorum_queues: rabbitmq_4.");
+           "Leveret's quorum queues have priorities without an argument only "
+           "with compatibility.quorum_queues: rabbitmq_4.");
     }
   }
 
@@ -289,7 +292,9 @@ class Inspection {
         known.insert({row.text("vhost"), row.text("name")});
       for (const JsonFields& row : new_.list(kind)) {
         const QueueName policy{row.text("vhost"), row.text("name")};
-        if (!old_.includes(row) || known.contains(policy)) continue;
+        if (!old_.includes(row) || known.contains(policy) ||
+            policy.name.starts_with(kDeliveryLimitPolicy))
+          continue;
         findings_.notes.push_back(fmt::format(
             "Only Leveret has the {}. Check that it drops no messages of the imported queues.",
             policy.shown(kind == "policies" ? "policy" : "operator policy")));

@@ -43,10 +43,13 @@ FinalCheck run_final_check(OldBroker& from, const NewBroker& to, Mover& mover) {
   try {
     // Before the queues, so that a message whose delay ends in between is found in its queue.
     check_delayed_messages(from, &result);
-    if (!result.wait.empty()) return result;
+    if (!result.wait.empty()) {
+      mover.note_activity();
+      return result;
+    }
     mover.look_at_everything();
-    if (!mover.is_idle()) return result;
-    result.wait = mover.messages_in_statistics();
+    if (!mover.is_idle() || !mover.is_quiet()) return result;
+    result.wait = mover.uncounted_messages();
     if (!result.wait.empty()) return result;
     for (std::string& text : mover.left_behind()) result.left_behind.push_back(std::move(text));
   } catch (const server::AmqpRefusal& refusal) {
@@ -54,6 +57,7 @@ FinalCheck run_final_check(OldBroker& from, const NewBroker& to, Mover& mover) {
     return result;
   }
   result.is_over = has_no_connections(from);
+  if (result.is_over) mover.close_balances();
   return result;
 }
 

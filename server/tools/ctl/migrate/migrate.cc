@@ -29,6 +29,7 @@ class Migration {
         mover_(settings_, old_, new_, definitions_) {}
 
   void run() {
+    mover_.watch_clients();
     check();
     if (settings_.dry_run) return console_.say("This was a dry run, so nothing was changed.");
     // A second signal loses nothing, but leaves the shovels running.
@@ -83,6 +84,7 @@ class Migration {
         const Time now = std::chrono::steady_clock::now();
         if (!failing_since) failing_since = now;
         if (now - *failing_since >= settings_.timeout) throw;
+        mover_.start_quiet_period();
         console_.show(mover_.progress(), {outage.what()});
       }
       std::this_thread::sleep_for(std::chrono::milliseconds(failing_since ? 500 : 100));
@@ -94,19 +96,16 @@ class Migration {
     mover_.step();
     std::vector<std::string> waits = mover_.waits();
     const Time now = std::chrono::steady_clock::now();
-    if (!mover_.is_idle() || mover_.clients() > 0) {
+    if (!mover_.is_idle()) {
       last_check_ = {};
-    } else if (now < mover_.last_activity() + settings_.quiet_period) {
-      // A client that connects only to publish is rarely seen, but its messages are.
-      waits.push_back(fmt::format("RabbitMQ must have no client and no new message for {} s.",
-                                  settings_.quiet_period.count()));
-    } else if (now >= check_at_) {
+    } else if (mover_.is_quiet() && now >= check_at_) {
       last_check_ = run_final_check(old_, new_, mover_);
       const Time end = std::chrono::steady_clock::now();
       check_at_ = end + std::max<Time::duration>(std::chrono::seconds(1), end - now);
     }
     if (!last_check_.wait.empty()) waits.push_back(last_check_.wait);
     for (const std::string& note : definitions_.take_notes()) console_.say("Note: " + note);
+    for (const std::string& note : mover_.take_notes()) console_.say("Note: " + note);
     for (const std::string& problem : mover_.late_problems()) {
       if (reported_.insert(problem).second) console_.say("Problem: " + problem);
     }
@@ -117,7 +116,8 @@ class Migration {
     console_.clear();
     try {
       mover_.remove_shovels();
-    } catch (const std::runtime_error&) {
+    } catch (const std::runtime_error& error) {
+      console_.say(error.what());
       console_.say(
           "The shovels could not be stopped, and go on moving messages. Do not delete them: the "
           "next run takes them over.");
@@ -127,8 +127,17 @@ class Migration {
   void conclude(const FinalCheck& result) {
     const std::string what =
         settings_.vhost ? fmt::format("RabbitMQ's vhost '{}'", *settings_.vhost) : "RabbitMQ";
+    console_.say("Balance of all runs (moved = queued + consumed + dropped + missing):");
+    for (const std::string& line : mover_.balance_table()) console_.say(line);
     console_.say(fmt::format("Moved {} in this run.", count_of(mover_.moved(), "message")));
     for (const std::string& text : result.left_behind) console_.say("Left behind: " + text);
+    const std::vector<std::string> losses = mover_.losses();
+    for (const std::string& text : losses) console_.say("Missing: " + text);
+    if (!losses.empty()) {
+      throw Failure(EX_SOFTWARE, fmt::format("The migration of {} is incomplete, because moved "
+                                             "messages are missing. They are listed above.",
+                                             what));
+    }
     if (!result.left_behind.empty() || (!reported_.empty() && !settings_.force)) {
       throw Failure(EX_SOFTWARE,
                     fmt::format("It is not safe to switch off {}, because it has messages or "

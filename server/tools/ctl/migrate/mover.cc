@@ -3,10 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <fmt/format.h>
-#include <thread>
-#include <utility>
+#include <optional>
 
-#include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/migrate/delivery_limits.h"
 
 namespace leveret::ctl::migration {
 namespace {
@@ -15,63 +14,78 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using std::chrono::steady_clock;
 
-// A shovel makes room for other queues after this time, even if its own queue never gets empty.
-constexpr seconds kTimeSlice{30};
-// A shovel that has caught up stays this long for further messages, if no other queue waits.
-constexpr seconds kLinger{10};
-
 // When to repeat a request that was sent at `start`. Large brokers are asked less often.
-Mover::Time repeat_at(Mover::Time start, seconds least) {
+Mover::Time repeat_at(Mover::Time start, milliseconds least) {
   const Mover::Time now = steady_clock::now();
   return now + std::max<steady_clock::duration>(least, 10 * (now - start));
 }
 
-// Visits each entry once, beginning behind *last, until visit() returns false.
-template <typename Jobs, typename Visit>
-void visit_in_turn(Jobs& jobs, QueueName* last, Visit visit) {
-  auto at = jobs.upper_bound(*last);
-  for (std::size_t left = jobs.size(); left > 0; --left, ++at) {
-    if (at == jobs.end()) at = jobs.begin();
+}  // namespace
+
+Job* Mover::find_job(const QueueName& id) {
+  const auto found = jobs_.find(id);
+  return found == jobs_.end() ? nullptr : &found->second;
+}
+
+void Mover::note(const std::string& text) {
+  if (noted_.insert(text).second) notes_.push_back(text);
+}
+
+void Mover::visit_in_turn(QueueName* last, const std::function<bool(Job&)>& visit) {
+  auto at = jobs_.upper_bound(*last);
+  for (std::size_t left = jobs_.size(); left > 0; --left, ++at) {
+    if (at == jobs_.end()) at = jobs_.begin();
     if (!visit(at->second)) return;
     *last = at->first;
   }
 }
 
-// Why Leveret's queue would drop messages if it got these too, or empty.
-std::string overflow_of(const QueueFacts& there, std::int64_t messages, std::int64_t bytes) {
-  if (there.is_stream() || there.only_rejects_when_full()) return "";
-  const auto exceeds = [&there](const char* key, const char* column, std::int64_t added) {
-    return added > 0 && there.figure(column) + added > there.limit(key).value_or(INT64_MAX);
-  };
-  if (!exceeds("max-length", "messages_ready", messages) &&
-      !exceeds("max-length-bytes", "message_bytes", bytes))
-    return "";
-  return fmt::format(
-      "The {} would exceed its length limit in Leveret and drop messages. Consume from it there.",
-      there.shown());
+void Mover::watch_clients() {
+  clients_.read_limits();
+  clients_.update({});
 }
 
-}  // namespace
-
 void Mover::prepare() {
+  ledger_.load();
   list_queues();
   remove_shovels();
-  // A stream that was deleted in Leveret since an earlier run is copied from its start.
+  read_copies();
   for (auto& [id, job] : jobs_) {
-    if (!job.facts.is_stream()) continue;
-    const std::optional<QueueFacts> there = new_.queue(id);
-    const bool is_empty_there = !there || (there->is_stream() && there->figure("next_offset") == 0);
-    const std::optional<std::int64_t> saved = new_.saved_offset(id);
-    // The offset 0 tells a later run that the messages in Leveret's stream are no earlier copy.
-    job.next_offset = is_empty_there ? 0 : saved.value_or(0);
-    if (saved != job.next_offset) new_.save_offset(id, job.next_offset);
+    if (job.facts.is_stream()) resume_stream(job);
+    // Nothing has kept the copy alive since the last run.
+    if (!job.copy && job.facts.sets("expires")) definitions_.forget(id);
   }
-  moved_ = 0;
+  moved_before_ = ledger_.moved();
   // The check has reported these.
   for (std::string& problem : definitions_.import_changes())
     known_problems_.insert(std::move(problem));
+  read_copies();
+  if (settings_.move &&
+      std::none_of(jobs_.begin(), jobs_.end(), [](const auto& it) { return it.second.is_named; }))
+    note("No queue matches the pattern of --move.");
+  start_quiet_period();
+  count_clients();
   // So that the progress begins with the full number of messages.
   for (auto& [id, job] : jobs_) measure(job);
+}
+
+void Mover::start_quiet_period() {
+  watching_since_ = last_activity_ = steady_clock::now();
+  count_clients_at_ = {};
+  clients_.start_over();
+}
+
+// A stream that was deleted in Leveret is copied from its start. The offset 0 is saved too: it
+// tells a later run that the messages in Leveret's stream are no earlier copy.
+void Mover::resume_stream(Job& job) {
+  const QueueName& id = job.facts.id();
+  const bool is_new = ledger_.find(id) == nullptr;
+  const bool is_empty = !job.copy || job.copy->row().get("next_offset").integer() == 0;
+  if (is_new || (is_empty && ledger_.at(id).next_offset > 0)) {
+    moved_before_ -= std::exchange(ledger_.at(id), {}).moved;
+    ledger_.save(id);
+  }
+  job.next_offset = ledger_.at(id).next_offset;
 }
 
 void Mover::import_changes() {
@@ -82,6 +96,7 @@ void Mover::import_changes() {
 
 bool Mover::list_queues() {
   const Time start = steady_clock::now();
+  clients_.read_limits();
   std::vector<QueueFacts> queues = old_.queues();
   std::map<QueueName, Job> jobs;
   bool found_new = false;
@@ -92,91 +107,131 @@ bool Mover::list_queues() {
       continue;
     }
     Job& job = jobs[queue.id()];
-    const auto known = jobs_.find(queue.id());
-    if (known != jobs_.end()) job = known->second;
-    found_new |= known == jobs_.end();
-    job.facts = std::move(queue);
+    if (Job* known = find_job(queue.id())) {
+      job = std::move(*known);
+    } else {
+      found_new = true;
+      job.is_named = settings_.move && settings_.move->matches(queue.id().name);
+    }
+    // The statistics also count the deliveries to shovels.
+    const Balance* balance = ledger_.find(queue.id());
+    job.had_consumer |= balance != nullptr
+                            ? balance->had_consumer
+                            : queue.sum("message_stats", {"deliver", "deliver_no_ack"}) > 0;
+    if (job.update(std::move(queue), steady_clock::now())) note_reader(job);
   }
   jobs_ = std::move(jobs);
-  list_at_ = repeat_at(start, seconds(5));
+  if (found_new) read_copies_at_ = read_routes_at_ = {};
+  list_at_ = repeat_at(start, seconds(2));
   return found_new;
 }
 
-// The offset is saved before the shovel is deleted, so one of the two always has it.
-void Mover::finish(const ShovelStatus& shovel) {
-  const QueueName id{shovel.vhost, shovel.queue};
-  const auto job = jobs_.find(id);
-  const bool is_test = shovel.name != new_.name_for(id);
-  // The list of queues is missing if the old broker has failed early.
-  const bool may_be_stream = job == jobs_.end() || job->second.facts.is_stream();
-  if (!is_test && may_be_stream && shovel.next_offset) new_.save_offset(id, *shovel.next_offset);
-  if (!is_test && job != jobs_.end()) {
-    if (may_be_stream && shovel.next_offset) job->second.next_offset = *shovel.next_offset;
-    job->second.measured_at = {};
-    job->second.ready = job->second.forwarded = 0;
+void Mover::count_clients() {
+  const Time start = steady_clock::now();
+  ClientWatch::Shovels own;
+  for (const auto& [id, shovel] : shovels_) {
+    ++own.by_vhost[id.vhost];
+    if (stopping_.contains(id) || (shovel.state != "running" && shovel.state != "blocked"))
+      ++own.uncertain;
   }
-  new_.delete_shovel(shovel);
-  stopping_.erase(id);
-  moved_ += shovel.forwarded;
+  deleted_.erase(deleted_.begin(), deleted_.lower_bound(start - milliseconds(500)));
+  for (const auto& [time, vhost] : deleted_) ++own.by_vhost[vhost];
+  own.uncertain += std::ssize(deleted_);
+  clients_.update(own);
+  if (clients_.count() > 0) note_activity();
+  if (!clients_.have_left()) read_routes_at_ = {};
+  count_clients_at_ = repeat_at(start, milliseconds(500));
 }
 
-void Mover::remove_shovels() {
-  const Time until = steady_clock::now() + std::max(settings_.timeout, seconds(30));
-  while (new_.has_shovels()) {
-    if (steady_clock::now() >= until)
-      throw Outage("Leveret does not stop the migration's shovels.");
-    for (const ShovelStatus& shovel : new_.shovels())
-      shovel.state == "stopped" ? finish(shovel) : new_.stop_shovel(shovel);
-    std::this_thread::sleep_for(milliseconds(50));
-  }
-  shovels_.clear();
+void Mover::read_routes() {
+  const Time start = steady_clock::now();
+  routes_ = OldRoutes(old_.list("bindings?columns=vhost,source,destination,destination_type"),
+                      old_.list("exchanges?disable_stats=true&columns=vhost,name,arguments"));
+  read_routes_at_ = repeat_at(start, seconds(10));
 }
 
-void Mover::read_shovels() {
-  std::vector<ShovelStatus> all = new_.shovels();
-  if (all.empty() && !shovels_.empty() && new_.has_shovels())
-    throw Outage("Leveret is stopping or starting, and runs no shovels.");
-  shovels_.clear();
-  for (ShovelStatus& shovel : all) {
-    const QueueName id{shovel.vhost, shovel.queue};
-    const auto job = jobs_.find(id);
-    if (shovel.state == "stopped") {
-      finish(shovel);
-      continue;
-    }
-    // The request is repeated, because a restart of Leveret starts the shovel again.
-    if (job == jobs_.end() || stopping_.contains(id) || shovel.name != new_.name_for(id)) {
-      new_.stop_shovel(shovel);
-    } else if (job->second.forwarded != shovel.forwarded) {
-      // A shovel counts from 0 again after a restart of Leveret.
-      if (shovel.forwarded < job->second.forwarded) moved_ += job->second.forwarded;
-      job->second.forwarded = shovel.forwarded;
-      job->second.progressed_at = last_activity_ = steady_clock::now();
-    }
-    if (job != jobs_.end() && job->second.facts.is_stream() && shovel.next_offset)
-      job->second.next_offset = *shovel.next_offset;
-    shovels_[id] = std::move(shovel);
+void Mover::read_copies() {
+  const Time start = steady_clock::now();
+  const std::map<QueueName, QueueFacts> copies = new_.queues();
+  ExpiryKeeper::Expiries expiries;
+  const auto find_and_keep = [&](const QueueName& id) -> const QueueFacts* {
+    const auto found = copies.find({id.vhost, name_after_import(id)});
+    if (found == copies.end()) return nullptr;
+    if (const auto expiry = found->second.limit("expires")) expiries.emplace(found->first, *expiry);
+    return &found->second;
+  };
+  for (auto& [id, job] : jobs_) {
+    const QueueFacts* copy = find_and_keep(id);
+    job.copy = copy == nullptr ? std::nullopt : std::optional(*copy);
+    job.had_consumer |= job.has_new_consumer();
+    job.refused &= !job.copy;
+    job.lacks_room &= !job.had_consumer;
   }
+  for (const auto& [id, balance] : ledger_.all()) {
+    const Job* job = find_job(id);
+    const auto shovel = shovels_.find(id);
+    ledger_.observe(
+        id, job == nullptr ? nullptr : &job->facts, find_and_keep(id),
+        shovel == shovels_.end() ? std::nullopt : std::optional(shovel->second.forwarded));
+  }
+  expiries_.keep(std::move(expiries));
+  read_copies_at_ = repeat_at(start, milliseconds(500));
+  carry_delivery_limits();
+}
+
+// Once for each queue, so that a policy that the operator removes stays removed during this run.
+void Mover::carry_delivery_limits() {
+  std::map<std::pair<std::string, std::int64_t>, std::vector<std::string>> by_vhost_and_limit;
+  for (const auto& [id, job] : jobs_) {
+    if (!job.copy || job.has_delivery_limit_check) continue;
+    if (const auto limit = missing_delivery_limit(old_, job.facts, *job.copy))
+      by_vhost_and_limit[{id.vhost, *limit}].push_back(job.copy->id().name);
+  }
+  for (const auto& [key, names] : by_vhost_and_limit) {
+    set_delivery_limit(new_, key.first, names, key.second);
+    note(fmt::format(
+        "The policies {}... keep RabbitMQ's default delivery limit of {} in vhost '{}'.",
+        kDeliveryLimitPolicy, key.second, key.first));
+  }
+  for (auto& [id, job] : jobs_) job.has_delivery_limit_check = job.copy.has_value();
+}
+
+bool Mover::provide_queue(Job& job) {
+  const QueueName& id = job.facts.id();
+  job.copy = new_.queue(id);
+  if (job.copy) return true;
+  definitions_.forget(id);
+  import_changes();
+  job.copy = new_.queue(id);
+  job.refused = !job.copy;
+  return !job.refused;
+}
+
+void Mover::note_reader(const Job& job) {
+  note_activity();
+  if (Balance* balance = ledger_.find(job.facts.id())) balance->had_readers = true;
 }
 
 void Mover::measure(Job& job) {
   const QueueName& id = job.facts.id();
   const bool has_shovel = shovels_.contains(id);
+  const Time start = steady_clock::now();
   job.obstacle.clear();
   try {
     if (job.facts.is_down()) {
       job.obstacle = fmt::format("The {} is down in RabbitMQ. Start its nodes.", job.facts.shown());
+    } else if (!clients_.may_connect(id.vhost)) {
+      job.obstacle = clients_.describe_limit(id.vhost);
     } else if (job.facts.is_stream()) {
       // Finding the end costs a chunk of messages, so a running shovel is given time to reach it.
-      const bool is_due =
-          job.next_offset >= job.end_offset && steady_clock::now() >= job.read_end_at;
-      if (is_due || !has_shovel) {
+      if (!has_shovel || (job.next_offset >= job.end_offset && start >= job.read_end_at)) {
         job.end_offset = old_.stream_end(id).offset;
         job.read_end_at = steady_clock::now() + seconds(1);
       }
       job.ready = std::max<std::int64_t>(job.end_offset - job.next_offset, 0);
     } else {
       const OldBroker::Depth depth = old_.depth(id);
+      if (depth.ready < job.ready) job.head_expires.reset();
       job.ready = depth.ready;
       job.consumers = std::max<std::int64_t>(depth.consumers - (has_shovel ? 1 : 0), 0);
     }
@@ -184,8 +239,15 @@ void Mover::measure(Job& job) {
     job.obstacle = fmt::format("The {} cannot be read: {}", job.facts.shown(), refusal.what());
   }
   job.measured_at = steady_clock::now();
-  if (job.ready == 0) job.hold.clear();
-  if ((job.ready > 0 && !job.refused) || job.consumers > 0) last_activity_ = job.measured_at;
+  // The consumers of a queue that was down need time to come back.
+  if (job.consumers > 0 || !job.obstacle.empty()) job.consumed_at = job.measured_at;
+  if (job.consumers > 0) {
+    job.had_consumer = true;
+    note_reader(job);
+  }
+  if (job.ready == 0 && !has_shovel && job.obstacle.empty()) job.moved_until = start;
+  if (has_work(job) && !routes_.is_fed_by_broker(id)) note_activity();
+  decide(job);
 }
 
 void Mover::measure_due_jobs() {
@@ -195,108 +257,52 @@ void Mover::measure_due_jobs() {
   }
   // Thousands of queues take several steps, so that the shovels are looked after in between.
   const Time until = steady_clock::now() + milliseconds(200);
-  visit_in_turn(jobs_, &last_measured_, [&](Job& job) {
+  visit_in_turn(&last_measured_, [&](Job& job) {
     if (steady_clock::now() >= until) return false;
     if (job.measured_at + seconds(1) <= start && !shovels_.contains(job.facts.id())) measure(job);
     return true;
   });
 }
 
-void Mover::count_clients() {
-  const Time start = steady_clock::now();
-  clients_ = std::max<std::int64_t>(old_.count_other_connections() - std::ssize(shovels_), 0);
-  std::set<std::string> names;
-  const Rows listed = clients_ > 0 || !shovels_.empty() ? old_.clients() : Rows();
-  // The count above wavers while shovels connect, so the user gets the steadier one.
-  if (!listed.empty() && !old_.overview().flag("disable_stats")) clients_ = std::ssize(listed);
-  for (const JsonFields& client : listed) {
-    if (names.size() == 3) break;
-    const auto host = client.get("peer_host").string();
-    names.insert(fmt::format("user '{}' on {}", client.text_or("user"), host.value_or("a host")));
+bool Mover::may_delay(const Job& job) const {
+  return !job.had_consumer && !job.is_named && !job.facts.is_stream() &&
+         !routes_.is_fed_by_broker(job.facts.id()) && routes_.feeds_another_queue(job.settings());
+}
+
+void Mover::decide(Job& job) const {
+  QueueSituation queue;
+  queue.has_old_consumer = job.consumers > 0;
+  queue.was_read_recently = job.was_read_recently(watching_since_, settings_.quiet_period);
+  queue.has_new_consumer = job.has_new_consumer();
+  queue.is_named = job.is_named;
+  queue.clients_have_left = clients_.have_left();
+  queue.delays_messages =
+      (job.settings().limit("message-ttl") || job.head_expires.value_or(false)) && may_delay(job);
+  queue.has_shorter_new_ttl = job.copy && job.copy->is_stricter_than(job.facts, "message-ttl");
+  job.decision = job.facts.is_stream() ? MoveDecision::kMove : decide_move(queue);
+}
+
+// Only its messages tell a delay queue without a TTL from a work queue with a dead-letter exchange.
+void Mover::inspect_head(Job& job) {
+  // Looking at a message uses up one of its delivery attempts.
+  if (job.settings().limit("delivery-limit").value_or(INT64_MAX) >= kDefaultDeliveryLimit) {
+    try {
+      ++job.polls;
+      job.head_expires = old_.head_expires(job.facts.id());
+      return;
+    } catch (const server::AmqpRefusal&) {
+      // A quorum queue with a single active consumer refuses basic.get.
+    }
   }
-  client_names_ = fmt::to_string(fmt::join(names, ", "));
-  if (clients_ > 0) last_activity_ = steady_clock::now();
-  count_clients_at_ = repeat_at(start, seconds(1));
+  note(fmt::format("If messages of the {} have an expiration, it starts again in Leveret.",
+                   job.facts.shown()));
 }
 
-bool Mover::should_stop(Job& job, const ShovelStatus& shovel, bool others_wait) {
-  const Time now = steady_clock::now();
-  if (job.consumers > 0) return true;
-  const bool is_limited = job.facts.sets("max-length") && !job.facts.is_stream();
-  if ((is_limited || !shovel.reason.empty()) && now >= job.retry_at) {
-    job.retry_at = now + seconds(1);
-    const std::optional<QueueFacts> there = provide_queue(job);
-    if (!there) return true;
-    // Measured after Leveret's queue, so that a message on its way is not counted twice.
-    measure(job);
-    if (!overflow_of(*there, job.ready, 0).empty()) return true;
-  }
-  // A blocked shovel stays. Its messages would go back, and count toward their delivery limit.
-  if (shovel.pending > 0 && shovel.state != "running") return false;
-  if (others_wait && now >= job.started_at + kTimeSlice) return true;
-  const bool caught_up = job.ready == 0 && shovel.pending == 0;
-  return caught_up && (others_wait || clients_ == 0 || now >= job.progressed_at + kLinger);
-}
-
-std::optional<QueueFacts> Mover::provide_queue(Job& job) {
-  const QueueName& id = job.facts.id();
-  if (std::optional<QueueFacts> there = new_.queue(id)) return there;
-  definitions_.forget(id);
-  import_changes();
-  std::optional<QueueFacts> there = new_.queue(id);
-  job.refused = !there;
-  return there;
-}
-
-// Leveret may run on another host or in a container, where the address means another broker. If it
-// meant Leveret itself, a shovel would feed its own source.
-void Mover::test_connection(const QueueName& queue) {
-  const std::string name = new_.start_test_shovel(queue);
-  connection_works_ = old_.await_connection("Shovel " + name);
-  std::string reason = "the address leads to another broker";
-  for (const ShovelStatus& shovel : new_.shovels()) {
-    if (shovel.name != name) continue;
-    if (shovel.reason.starts_with("source"))
-      reason = shovel.reason.substr(0, shovel.reason.find("; destination"));
-    new_.delete_shovel(shovel);
-  }
-  if (connection_works_) return;
-  throw Failure(EX_UNAVAILABLE,
-                fmt::format("Leveret cannot reach RabbitMQ at {}: {}. With --amqp-url, give an "
-                            "address that works both here and on Leveret's host.",
-                            old_.amqp_url().shown(), reason));
-}
-
-void Mover::start(Job& job) {
-  const QueueName& id = job.facts.id();
-  job.retry_at = steady_clock::now() + seconds(1);
-  const std::optional<QueueFacts> there = provide_queue(job);
-  if (!there) return;
-  if (!connection_works_) test_connection(id);
-  std::optional<std::int64_t> offset;
-  if (job.facts.is_stream()) offset = job.next_offset = new_.saved_offset(id).value_or(0);
-  measure(job);
-  job.hold = overflow_of(*there, job.ready, job.ready > 0 ? job.facts.figure("message_bytes") : 0);
-  if (!job.wants_shovel() || !job.hold.empty()) return;
-  new_.start_shovel(id, offset);
-  job.started_at = job.progressed_at = steady_clock::now();
-  shovels_[id].state = "starting";
-}
-
-void Mover::start_shovels() {
-  // Blocked shovels take no turn away from other queues, but each of them still costs a thread.
-  const auto is_working = [](const auto& entry) { return entry.second.reason.empty(); };
-  const auto has_room = [&] {
-    return shovels_.size() < 2 * settings_.parallel &&
-           std::cmp_less(std::count_if(shovels_.begin(), shovels_.end(), is_working),
-                         settings_.parallel);
-  };
-  visit_in_turn(jobs_, &last_started_, [&](Job& job) {
-    if (!job.wants_shovel() || shovels_.contains(job.facts.id())) return true;
-    if (!has_room()) return false;
-    if (job.hold.empty() || steady_clock::now() >= job.retry_at) start(job);
-    return true;
-  });
+bool Mover::has_work(const Job& job) const {
+  if (job.ready == 0 || job.refused || job.lacks_room) return false;
+  if (!clients_.have_left() || !routes_.is_fed_by_broker(job.facts.id())) return true;
+  // It moves once, and again after the quiet period. Later messages are about the migration.
+  return job.moved_until == Time() || (is_quiet() && job.moved_until < quiet_at());
 }
 
 void Mover::step() {
@@ -304,26 +310,21 @@ void Mover::step() {
   if (has_new_queue || definitions_.is_due()) import_changes();
   read_shovels();
   if (steady_clock::now() >= count_clients_at_) count_clients();
+  if (steady_clock::now() >= read_copies_at_) read_copies();
+  if (clients_.have_left() && steady_clock::now() >= read_routes_at_) read_routes();
   measure_due_jobs();
-  const bool others_wait = std::any_of(jobs_.begin(), jobs_.end(),
-                                       [this](const auto& entry) {
-                                         return entry.second.wants_shovel() &&
-                                                entry.second.hold.empty() &&
-                                                !shovels_.contains(entry.first);
-                                       }) &&
-                           shovels_.size() >= settings_.parallel;
-  for (const auto& [id, shovel] : shovels_) {
-    if (!jobs_.contains(id) || stopping_.contains(id)) continue;
-    if (!should_stop(jobs_.at(id), shovel, others_wait)) continue;
-    stopping_.insert(id);
-    new_.stop_shovel(shovel);
-  }
+  stop_shovels();
   start_shovels();
+  if (const Time start = steady_clock::now(); start >= save_at_) {
+    ledger_.save_changes();
+    save_at_ = repeat_at(start, seconds(5));
+  }
 }
 
 void Mover::look_at_everything() {
   import_changes();
   list_queues();
+  read_copies();
   // A message that expires moves between two queues, and one pass can miss it in both.
   for (int pass = 0; pass < 2; ++pass) {
     for (auto& [id, job] : jobs_) {
@@ -332,94 +333,9 @@ void Mover::look_at_everything() {
   }
   for (auto& [id, job] : jobs_) {
     if (!job.facts.is_stream()) continue;
-    job.next_offset = new_.saved_offset(id).value_or(0);
+    resume_stream(job);
     measure(job);
   }
-}
-
-bool Mover::is_idle() const {
-  return shovels_.empty() && std::all_of(jobs_.begin(), jobs_.end(), [](const auto& entry) {
-           const Job& job = entry.second;
-           return job.measured_at != Time() && job.obstacle.empty() && job.consumers == 0 &&
-                  !job.wants_shovel();
-         });
-}
-
-std::int64_t Mover::moved() const {
-  std::int64_t total = moved_;
-  for (const auto& [id, shovel] : shovels_) total += shovel.forwarded;
-  return total;
-}
-
-std::string Mover::progress() const {
-  std::int64_t messages = 0;
-  std::int64_t queues = 0;
-  for (const auto& [id, job] : jobs_) {
-    messages += job.ready;
-    queues += job.ready > 0 ? 1 : 0;
-  }
-  return fmt::format("Moved {}. Left: {} in {} of {}.", count_of(moved(), "message"), messages,
-                     queues, count_of(std::ssize(jobs_), "queue"));
-}
-
-std::vector<std::string> Mover::waits() const {
-  std::vector<std::string> all;
-  if (clients_ > 0) {
-    all.push_back(
-        fmt::format("RabbitMQ has {}{}{}. Point the consumers at Leveret, then the publishers.",
-                    count_of(clients_, "client connection"),
-                    client_names_.empty() ? "" : ", such as ", client_names_));
-  }
-  for (const auto& [id, shovel] : shovels_) {
-    if (!shovel.reason.empty())
-      all.push_back(
-          fmt::format("The shovel of {} is {}: {}", id.shown(), shovel.state, shovel.reason));
-  }
-  std::vector<std::string> consumed;
-  for (const auto& [id, job] : jobs_) {
-    if (!job.obstacle.empty()) all.push_back(job.obstacle);
-    if (!job.hold.empty()) all.push_back(job.hold);
-    if (job.consumers > 0)
-      consumed.push_back(
-          fmt::format("The {} moves when its consumers have left RabbitMQ.", id.shown()));
-  }
-  all.insert(all.end(), consumed.begin(), consumed.end());
-  return all;
-}
-
-// AMQP counts neither dead letters that wait for their target, nor the messages of a quorum queue
-// that has no leader.
-std::string Mover::messages_in_statistics() const {
-  for (const auto& [id, job] : jobs_) {
-    const std::int64_t count =
-        std::max(job.facts.figure("messages"), job.facts.figure("messages_dlx"));
-    if (count > 0 && !job.facts.is_stream() && !job.refused)
-      return fmt::format("RabbitMQ's statistics still show messages in {}.", id.shown());
-  }
-  return "";
-}
-
-std::vector<std::string> Mover::left_behind() {
-  std::vector<std::string> all;
-  for (const auto& [id, job] : jobs_) {
-    if (job.refused && job.ready > 0) {
-      all.push_back(fmt::format("The {} has {}, and could not be created in Leveret.",
-                                job.facts.shown(), count_of(job.ready, "message")));
-    } else if (job.end_offset > 0 && job.end_offset < job.next_offset) {
-      all.push_back(fmt::format(
-          "The {} is shorter than when it was copied, so it was deleted and declared again. To "
-          "append it from its start, run: leveretctl clear_global_parameter {}",
-          job.facts.shown(), new_.name_for(id)));
-    }
-  }
-  for (const QueueFacts& queue : temporary_) {
-    if (const std::int64_t ready = queue.is_exclusive() ? 0 : old_.depth(queue.id()).ready;
-        ready > 0) {
-      all.push_back(fmt::format("The {} has {}, and is auto-delete or server-named.", queue.shown(),
-                                count_of(ready, "message")));
-    }
-  }
-  return all;
 }
 
 }  // namespace leveret::ctl::migration

@@ -19,12 +19,11 @@ std::string vhost_and_name(const std::string& vhost, const std::string& name) {
   return percent_encode(vhost) + "/" + percent_encode(name);
 }
 
-// The import joins the two queues of an MQTT session.
+}  // namespace
+
 std::string name_after_import(const QueueName& id) {
   return config::mqtt_session_queue_for(id.name).value_or(id.name);
 }
-
-}  // namespace
 
 NewBroker::NewBroker(const Invocation& call, const OldBroker& old)
     : call_(call), old_(old), prefix_("migrate-" + short_hash(old.cluster_id(), 4) + "-") {
@@ -91,6 +90,13 @@ std::optional<QueueFacts> NewBroker::queue(const QueueName& id) const {
   return QueueFacts(JsonFields::parse(*json));
 }
 
+void NewBroker::renew_expiry(const QueueName& id) const {
+  const std::string path = "queues/" + vhost_and_name(id.vhost, id.name);
+  if (const auto declaration = request("GET", path + "?columns=durable,auto_delete,arguments", "",
+                                       /*may_be_missing=*/true))
+    request("PUT", path, *declaration, /*may_be_missing=*/true);
+}
+
 std::string NewBroker::name_for(const QueueName& id) const {
   return prefix_ + short_hash(vhost_and_name(id.vhost, id.name), 8);
 }
@@ -118,19 +124,28 @@ bool NewBroker::has_shovels() const {
 }
 
 void NewBroker::put_shovel(const std::string& name, const QueueName& id,
-                           const std::string& destination,
-                           std::optional<std::int64_t> offset) const {
+                           const std::string& destination, const QueueFacts& settings,
+                           std::int64_t offset) const {
   const std::string body = server::json_object([&](JsonWriter& out) {
     out.object("value", [&] {
       out.field("src-uri", old_.shovel_uri(id.vhost)).field("src-queue", id.name);
       // Consumers and dead-lettering depend on the routing key that a message was published with.
-      out.field("dest-uri", "amqp:///" + percent_encode(id.vhost) + "?keep_routing=true");
+      out.field("dest-uri", "amqp:///" + percent_encode(id.vhost) + "?keep_routing=true" +
+                                (settings.is_stream() ? "" : "&migration=true"));
       out.field("dest-queue", destination);
       // A queue that the shovel declared would lack its arguments and bindings.
       out.field("src-predeclared", true).field("dest-predeclared", true);
-      if (!offset) return;
+      // Every message of such a queue is at its last attempt.
+      if (settings.limit("delivery-limit") == 0) out.field("src-prefetch-count", 1);
       out.object("src-consumer-args", [&] {
-        *offset > 0 ? out.field("x-stream-offset", *offset) : out.field("x-stream-offset", "first");
+        if (!settings.is_stream()) {
+          // A consumer that comes back is served first, until the shovel is stopped.
+          out.field("x-priority", INT16_MIN);
+        } else if (offset > 0) {
+          out.field("x-stream-offset", offset);
+        } else {
+          out.field("x-stream-offset", "first");
+        }
       });
     });
   });
@@ -138,14 +153,15 @@ void NewBroker::put_shovel(const std::string& name, const QueueName& id,
           /*may_be_missing=*/false);
 }
 
-void NewBroker::start_shovel(const QueueName& id, std::optional<std::int64_t> offset) const {
-  put_shovel(name_for(id), id, name_after_import(id), offset);
+void NewBroker::start_shovel(const QueueName& id, const QueueFacts& settings,
+                             std::int64_t offset) const {
+  put_shovel(name_for(id), id, name_after_import(id), settings, offset);
 }
 
 // A shovel consumes only when its destination exists, and this one's never does.
 std::string NewBroker::start_test_shovel(const QueueName& id) const {
   std::string name = prefix_ + "test-" + encode_hex(random_bytes(4));
-  put_shovel(name, id, name, std::nullopt);
+  put_shovel(name, id, name, QueueFacts(), 0);
   return name;
 }
 
@@ -164,15 +180,6 @@ std::optional<std::int64_t> NewBroker::saved_offset(const QueueName& stream) con
       request("GET", "global-parameters/" + name_for(stream), "", /*may_be_missing=*/true);
   if (!json) return std::nullopt;
   return JsonFields::parse(*json).object("value").integer("next_offset");
-}
-
-void NewBroker::save_offset(const QueueName& stream, std::int64_t offset) const {
-  const std::string body = server::json_object([&](JsonWriter& out) {
-    out.object("value", [&] {
-      out.field("vhost", stream.vhost).field("stream", stream.name).field("next_offset", offset);
-    });
-  });
-  request("PUT", "global-parameters/" + name_for(stream), body, /*may_be_missing=*/false);
 }
 
 }  // namespace leveret::ctl::migration

@@ -10,7 +10,12 @@
 
 namespace leveret::ctl::migration {
 
+// The name of a queue's copy in Leveret. The import joins the two queues of an MQTT session.
+std::string name_after_import(const QueueName& id);
+
 struct ShovelStatus {
+  bool finds_queue_full() const { return reason.starts_with("the destination queue is full"); }
+
   std::string vhost, name, queue;
   std::string state, reason;
   std::int64_t forwarded = 0, pending = 0;
@@ -18,8 +23,8 @@ struct ShovelStatus {
 };
 
 // The Leveret that the command line addresses. It holds all state of a migration, so that the
-// command can be killed and run again anywhere: the shovels, and for each stream a global parameter
-// with the offset to continue at. Their names depend only on the old broker's cluster id and on the
+// command can be killed and run again anywhere: the shovels, and for each queue a global parameter
+// with its Balance. Their names depend only on the old broker's cluster id and on the
 // queue. Functions throw Outage or Failure.
 class NewBroker {
  public:
@@ -39,13 +44,15 @@ class NewBroker {
 
   std::map<QueueName, QueueFacts> queues() const;
   std::optional<QueueFacts> queue(const QueueName& id) const;
+  // Declares the queue again if it exists, which restarts its expiry. Any thread.
+  void renew_expiry(const QueueName& id) const;
 
   // The shovels of this migration.
   std::vector<ShovelStatus> shovels() const;
   // Also true for a shovel that does not run because the broker is starting or stopping.
   bool has_shovels() const;
   // `offset`: where to start, for a stream.
-  void start_shovel(const QueueName& id, std::optional<std::int64_t> offset) const;
+  void start_shovel(const QueueName& id, const QueueFacts& settings, std::int64_t offset) const;
   // Starts a shovel that connects to the old broker and never consumes. Returns its name.
   std::string start_test_shovel(const QueueName& id) const;
   // The shovel forwards what it holds, and then shows the state "stopped".
@@ -54,13 +61,12 @@ class NewBroker {
 
   // The first offset of the old stream that has not been copied. A shovel may be further.
   std::optional<std::int64_t> saved_offset(const QueueName& stream) const;
-  void save_offset(const QueueName& stream, std::int64_t offset) const;
-  // Of the queue's shovel, and of the global parameter of a stream.
+  // Of the queue's shovel, and of its global parameter.
   std::string name_for(const QueueName& id) const;
 
  private:
   void put_shovel(const std::string& name, const QueueName& id, const std::string& destination,
-                  std::optional<std::int64_t> offset) const;
+                  const QueueFacts& settings, std::int64_t offset) const;
   Rows own_rows(const std::string& path) const;
 
   const Invocation& call_;

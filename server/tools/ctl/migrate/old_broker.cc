@@ -10,6 +10,7 @@
 
 #include "protocol/base/crypto.h"
 #include "protocol/base/words.h"
+#include "protocol/properties.h"
 
 namespace leveret::ctl::migration {
 namespace {
@@ -196,6 +197,7 @@ void OldBroker::use(const std::string& vhost,
                     const std::function<void(server::AmqpClient&)>& work) {
   try {
     if (!connections_.contains(vhost)) {
+      if (connection_count() >= connections_max_) disconnect(connections_.begin()->first);
       const std::string server_name = value_or(amqp_.query, "server_name_indication");
       server::ClientStream stream(amqp_.host, amqp_.port, amqp_.scheme == "amqps" ? tls_ : nullptr,
                                   {settings_.timeout}, server_name == "disable" ? "" : server_name);
@@ -247,6 +249,30 @@ std::optional<std::int64_t> OldBroker::delayed_messages(const JsonFields& exchan
   if (is_leveret())
     return depth({exchange.text("vhost"), "amq.delayed-" + exchange.text("name")}).ready;
   return exchange.get("messages_delayed").integer();
+}
+
+bool OldBroker::head_expires(const QueueName& queue) {
+  bool expires = false;
+  use(queue.vhost, [&](server::AmqpClient& client) {
+    protocol::BasicGet request;
+    request.queue = queue.name;
+    const server::AmqpClient::Event answer = client.call(request);
+    if (!answer.as<protocol::BasicGetOk>()) return;
+    expires = protocol::decode_properties(answer.properties).expiration.has_value();
+    // After basic.reject, a quorum queue may put the message behind the others.
+    client.call(protocol::ChannelClose{200, "", 0, 0});
+    client.open_channel();
+  });
+  return expires;
+}
+
+void OldBroker::limit_connections(std::int64_t most) {
+  connections_max_ = most;
+  while (connection_count() > most) disconnect(connections_.begin()->first);
+}
+
+void OldBroker::disconnect(const std::string& vhost) {
+  if (auto taken = connections_.extract(vhost)) taken.mapped().try_close(std::chrono::seconds(5));
 }
 
 void OldBroker::disconnect() {

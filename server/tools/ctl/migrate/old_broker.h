@@ -61,7 +61,15 @@ class OldBroker {
   StreamEnd stream_end(const QueueName& stream);
   // The messages that an x-delayed-message exchange holds. Empty: the broker does not tell.
   std::optional<std::int64_t> delayed_messages(const JsonFields& exchange);
+  // Whether the first message has the property `expiration`. The message is fetched and returned to
+  // its place, which counts as a delivery.
+  bool head_expires(const QueueName& queue);
   void disconnect();
+  void disconnect(const std::string& vhost);
+  bool is_connected(const std::string& vhost) const { return connections_.contains(vhost); }
+  std::int64_t connection_count() const { return std::ssize(connections_); }
+  // With more vhosts than this, one connection is closed before the next is opened.
+  void limit_connections(std::int64_t most);
 
  private:
   std::string fetch_json(const std::string& path, int expected_status = 200) const;
@@ -77,6 +85,7 @@ class OldBroker {
   std::string cluster_id_, connection_name_;
   Url amqp_;
   std::map<std::string, server::AmqpClient> connections_;  // by vhost
+  std::int64_t connections_max_ = INT64_MAX;
 };
 
 // The value of the global parameter internal_cluster_id among these, or empty.

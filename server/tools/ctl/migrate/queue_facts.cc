@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstddef>
 #include <fmt/format.h>
 #include <utility>
 
@@ -21,6 +22,8 @@ bool QueueFacts::is_temporary() const {
 }
 
 bool QueueFacts::is_down() const {
+  const std::size_t members = row_.words("members").size();
+  if (members > 0 && row_.has("online") && 2 * row_.words("online").size() <= members) return true;
   return has_word(std::array{"down", "crashed", "stopped", "minority"}, row_.text_or("state"));
 }
 
@@ -43,10 +46,22 @@ bool QueueFacts::sets(const std::string& key) const {
          row_.object("effective_policy_definition").has(key);
 }
 
-bool QueueFacts::only_rejects_when_full() const {
-  constexpr std::string_view kReject = "reject-publish";
-  return sets("overflow") && row_.object("arguments").text_or("x-overflow", kReject) == kReject &&
-         row_.object("effective_policy_definition").text_or("overflow", kReject) == kReject;
+std::int64_t QueueFacts::sum(std::string_view column,
+                             std::initializer_list<std::string_view> keys) const {
+  std::int64_t total = 0;
+  for (const std::string_view key : keys) total += row_.get(column).entries().integer_or(key, 0);
+  return total;
+}
+
+std::optional<std::string> QueueFacts::text(const std::string& key) const {
+  auto value = row_.get("arguments").entries().get("x-" + key).string();
+  if (!value) value = row_.get("effective_policy_definition").entries().get(key).string();
+  return value ? std::optional<std::string>(*value) : std::nullopt;
+}
+
+bool QueueFacts::is_stricter_than(const QueueFacts& other, const std::string& key) const {
+  return other.shows_policy() &&
+         limit(key).value_or(INT64_MAX) < other.limit(key).value_or(INT64_MAX);
 }
 
 }  // namespace leveret::ctl::migration

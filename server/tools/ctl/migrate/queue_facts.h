@@ -2,6 +2,7 @@
 
 #include <compare>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <stdexcept>
 #include <string>
@@ -31,12 +32,14 @@ class QueueFacts {
  public:
   static constexpr std::string_view kColumns =
       "columns=vhost,name,type,state,auto_delete,exclusive,arguments,effective_policy_definition,"
-      "messages,messages_ready,messages_dlx,message_bytes,next_offset";
+      "messages,messages_ready,messages_dlx,message_bytes,next_offset,durable,consumers,"
+      "members,online,delivery_limit,message_stats,balance,balance_epoch,store_id,discarded";
 
   QueueFacts() = default;
   explicit QueueFacts(JsonFields row);
 
   const QueueName& id() const { return id_; }
+  const JsonFields& row() const { return row_; }
   std::string type() const { return row_.text_or("type", "classic"); }
   std::string shown() const { return id_.shown(is_stream() ? "stream" : "queue"); }
   bool is_stream() const { return type() == "stream"; }
@@ -47,12 +50,19 @@ class QueueFacts {
   bool is_down() const;
   // A column with a number; 0 if it is missing.
   std::int64_t figure(std::string_view column) const;
+  // The sum of these numbers in a column that is an object.
+  std::int64_t sum(std::string_view column, std::initializer_list<std::string_view> keys) const;
   // The lower of the argument "x-KEY" and the policy key KEY. Negative values mean no limit.
   std::optional<std::int64_t> limit(const std::string& key) const;
   // Whether the argument "x-KEY" or the policy key KEY is set.
   bool sets(const std::string& key) const;
-  // Whether a full queue refuses a message and does nothing else with it.
-  bool only_rejects_when_full() const;
+  // The argument "x-KEY", or else the policy key KEY.
+  std::optional<std::string> text(const std::string& key) const;
+  // RabbitMQ's rows can lack the policy without statistics, and for a new queue.
+  bool shows_policy() const { return row_.has("effective_policy_definition"); }
+  // Whether limit(key) is known to be lower than that of `other`.
+  bool is_stricter_than(const QueueFacts& other, const std::string& key) const;
+  bool drops_head() const { return text("overflow").value_or("drop-head") == "drop-head"; }
 
  private:
   JsonFields row_;

@@ -104,6 +104,12 @@ Settings read_settings(const Invocation& call) {
   settings.dry_run = call.has("dry-run");
   settings.force = call.has("force");
   if (call.has("vhost")) settings.vhost = call.option("vhost");
+  if (call.has("move")) {
+    std::string error;
+    settings.move = config::Pattern::compile("^(?:" + call.option("move") + ")$", &error);
+    if (!config::Pattern::compile(call.option("move"), &error) || !settings.move)
+      throw Failure(EX_USAGE, fmt::format("--move is not a regular expression: {}.", error));
+  }
   settings.tls.ca_file = absolute_file(call, "source-ca");
   settings.tls.certificate.file = absolute_file(call, "source-cert");
   settings.tls.certificate.key_file = absolute_file(call, "source-key");
