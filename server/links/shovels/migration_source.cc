@@ -29,7 +29,7 @@ void MigrationSource::update_room() {
   const LinkTime now = LinkClock::now();
   if (next_room_ || (room_includes_.messages == confirmed_.messages && now < ask_at_)) return;
   const config::ShovelSettings::End& to = context_.settings.destination;
-  next_room_ = ask_queue_room(context_, config::vhost_of(to.uris.front()), *to.queue);
+  next_room_ = ask_destination_room(context_, config::vhost_of(to.uris.front()), *to.queue);
   next_room_includes_ = confirmed_;
   ask_at_ = now + kRoomPollInterval;
 }

@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "server/links/shovels/queue_room.h"
+#include "server/links/shovels/destination_room.h"
 #include "server/links/transfer/link_source.h"
 
 namespace leveret::server {
@@ -53,9 +53,9 @@ class MigrationSource final : public LinkSource {
   std::int64_t acknowledged_ = 0;
   std::int64_t largest_body_ = 1;
 
-  QueueRoom room_;
-  std::shared_ptr<const QueueRoomAnswer> next_room_;  // null unless a question is open
-  Amount room_includes_, next_room_includes_;         // confirmed_ when each was asked for
+  DestinationRoom room_;
+  std::shared_ptr<const DestinationRoomAnswer> next_room_;  // null unless a question is open
+  Amount room_includes_, next_room_includes_;               // confirmed_ when each was asked for
   LinkTime ask_at_;
   std::int64_t answers_without_room_ = 0;  // in a row, and since the last confirm
 

@@ -1,4 +1,4 @@
-#include "server/links/shovels/queue_room.h"
+#include "server/links/shovels/destination_room.h"
 
 #include <optional>
 
@@ -9,8 +9,8 @@
 namespace leveret::server {
 namespace {
 
-QueueRoom measure_queue_room(Loop& home, const std::optional<QueueId>& id) {
-  QueueRoom room{INT64_MAX, INT64_MAX, !connections_of(home).alarm().empty()};
+DestinationRoom measure_destination_room(Loop& home, const std::optional<QueueId>& id) {
+  DestinationRoom room{INT64_MAX, INT64_MAX, !connections_of(home).alarm().empty()};
   const QueueHost* host = id ? queues_of(home).find(*id) : nullptr;
   if (host == nullptr) return room;
   const queue::QueueCounts counts = host->counts();
@@ -24,17 +24,17 @@ QueueRoom measure_queue_room(Loop& home, const std::optional<QueueId>& id) {
 
 }  // namespace
 
-std::shared_ptr<const QueueRoomAnswer> ask_queue_room(const LinkContext& context,
-                                                      const std::string& vhost,
-                                                      const std::string& queue) {
-  auto answer = std::make_shared<QueueRoomAnswer>();
+std::shared_ptr<const DestinationRoomAnswer> ask_destination_room(const LinkContext& context,
+                                                                  const std::string& vhost,
+                                                                  const std::string& queue) {
+  auto answer = std::make_shared<DestinationRoomAnswer>();
   context.services.loops.control().post([vhost, queue, answer, waker = context.waker](Loop& loop) {
     Vhost* found = loop.part<Control>().vhosts.find(vhost);
     const QueueRecord* record = found == nullptr ? nullptr : found->find_queue(queue);
     std::optional<QueueId> id;
     if (record != nullptr) id = record->id;
     loop.loops().at(id ? id->loop : std::uint16_t{0}).post([id, answer, waker](Loop& home) {
-      answer->room = measure_queue_room(home, id);
+      answer->room = measure_destination_room(home, id);
       answer->is_complete = true;
       waker.wake();
     });
