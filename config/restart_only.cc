@@ -22,9 +22,12 @@ std::vector<std::string> changed_for_restart(const Settings& running, const Sett
   if (running.event_exchange != fresh.event_exchange) names.emplace_back("event_exchange");
   if (running.mqtt.sparkplug != fresh.mqtt.sparkplug) names.emplace_back("mqtt.sparkplug");
   if (running.replication != fresh.replication) names.emplace_back("replication");
-  // A reload applies cluster.prefer.
+  // A reload applies cluster.prefer and cluster.handover_limit.
   std::optional<ClusterSettings> cluster = fresh.cluster;
-  if (cluster && running.cluster) cluster->preferred = running.cluster->preferred;
+  if (cluster && running.cluster) {
+    cluster->preferred = running.cluster->preferred;
+    cluster->handover_limit_bytes = running.cluster->handover_limit_bytes;
+  }
   if (running.cluster != cluster) names.emplace_back("cluster");
   return names;
 }

@@ -19,6 +19,7 @@
 #include "server/core/control/file_origins.h"
 #include "server/core/control/key_queues.h"
 #include "server/core/control/load.h"
+#include "server/core/control/non_durable.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/tails.h"
 #include "server/core/control/waiting_queues.h"
@@ -33,6 +34,7 @@
 #include "server/core/queues/loss_register.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/stream_host.h"
+#include "server/core/queues/transient_handover.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/core/retained/retained_store.h"
 #include "server/core/routers/routers.h"
@@ -41,6 +43,7 @@
 #include "server/links/federation/federation_links.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/management/statistics/sys_sampler.h"
+#include "server/management/ui/texts.h"
 #include "server/reload/reloader.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
@@ -165,13 +168,15 @@ config::StoredDefinitions Broker::load_database() {
   configuration_.notices.clear();  // they have been logged
   config::carry_over_at_start(stored, &configuration_);
   for (const std::string& notice : configuration_.notices) spdlog::warn("{}", notice);
+  const config::NonDurableRows non_durable = adopt_non_durable(*database_, in_cluster(), &stored);
   adopt_lost_queues(options.directory, *store_, *database_, &stored);
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
   control_loop().add_part<Tails>(control());
   if (const auto& events = configuration_.settings.event_exchange; events.enabled)
     control().event_vhost = events.vhost;
-  load_definitions(control(), stored, *database_);
+  control().stores_non_durable = in_cluster();
+  load_definitions(control(), stored, non_durable, *database_);
   restore_key_queues(control(), store_->store());
   registry_ = std::make_unique<Registry>(control(), stored,
                                          source_.file.empty() ? configuration_.file : source_.file,
@@ -286,6 +291,29 @@ void Broker::stop_for_handover() {
   control_loop().post([this](Loop&) {
     hands_over_ = true;
     if (!loops_.stopping()) request_stop();
+  });
+}
+
+std::uint64_t Broker::handover_limit_bytes() const {
+  constexpr std::uint64_t kDefaultBytesMax = std::uint64_t{256} << 20;
+  const config::Settings& settings = configuration_.settings;
+  // The next leader reads these messages into memory, like the rest of the journal.
+  std::uint64_t limit =
+      std::min(kDefaultBytesMax, plan_memory(settings.limits, available_memory()).journal);
+  if (settings.cluster) limit = settings.cluster->handover_limit_bytes.value_or(limit);
+  // They are written to the log, to the journal, and then perhaps to pages.
+  const auto space = store_->disk().space();
+  return space ? std::min(limit, space->free / 3) : limit;
+}
+
+void Broker::check_handover(const Reply<std::string>& reply) {
+  const std::uint64_t limit = handover_limit_bytes();
+  plan_handover(control_loop(), limit, [limit, reply](Loop& loop, const HandoverPlan& plan) {
+    if (plan.dropped == 0) return reply(loop, "");
+    reply(loop, fmt::format("a handover would drop about {} of {} transient messages: they take "
+                            "{}, but cluster.handover_limit and the free disk space allow {}",
+                            plan.dropped, plan.all.messages, bytes_text(plan.all.bytes),
+                            bytes_text(limit)));
   });
 }
 
@@ -465,6 +493,8 @@ void Broker::wait_for_links(int polls_left) {
                            [this, polls_left](Loop&) { wait_for_links(polls_left - 1); });
     return;
   }
+  if (in_cluster())
+    loops_.send_to_all(control_loop(), [](Loop& loop) { queues_of(loop).freeze(); });
   loops_.send_to_all(control_loop(),
                      [](Loop& loop) { connections_of(loop).interrupt_all(shutdown_error()); });
   wait_for_connections(hands_over_ ? kHandoverPolls : kStopPolls);
@@ -473,7 +503,9 @@ void Broker::wait_for_links(int polls_left) {
 void Broker::wait_for_connections(int polls_left) {
   if (control().connections.count() == 0 || polls_left == 0) {
     shut_down_in_order_ = true;
-    return finish_stop();
+    if (!in_cluster() || exit_code_ != 0) return finish_stop();
+    return keep_transient_messages(control_loop(), handover_limit_bytes(),
+                                   [this](Loop&) { finish_stop(); });
   }
   control_loop().call_at(control_loop().now() + kStopPollMs,
                          [this, polls_left](Loop&) { wait_for_connections(polls_left - 1); });

@@ -15,6 +15,7 @@
 #include "server/core/credentials/credentials.h"
 #include "server/core/rate_limits/publish_rates.h"
 #include "server/management/statistics/broker_context.h"
+#include "server/runtime/loop/ask.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/net/service.h"
 #include "server/runtime/net/transport.h"
@@ -80,6 +81,9 @@ class Broker {
   HttpResponse answer(Service service, const HttpRequest& request);
   // As after a signal, but it does not wait for clients that are slow to answer.
   void stop_for_handover();
+  // Answers with a clause that says which transient messages a handover would drop now, or with an
+  // empty string. Call it on the control loop.
+  void check_handover(const Reply<std::string>& reply);
   // Closes all connections with 320, and waits for nothing.
   void send_clients_away();
 
@@ -96,6 +100,8 @@ class Broker {
   // These run on the control loop, or before it runs.
   Loop& control_loop() { return loops_.control(); }
   Control& control() { return control_loop().part<Control>(); }
+  bool in_cluster() const { return replication_.controls.lease_until != nullptr; }
+  std::uint64_t handover_limit_bytes() const;
   config::StoredDefinitions load_database();
   void publish_settings();
   void publish_users(const config::Catalog& before, const config::Catalog& in_force);

@@ -5,6 +5,8 @@
 #include <sqlite3.h>
 #include <utility>
 
+#include "config/metadata/non_durable_rows.h"
+
 namespace leveret::config {
 namespace {
 
@@ -100,9 +102,7 @@ void MetadataFile::apply(const Change& change, Meta* meta) {
   insert(prepared.insert, change.row, checksum);
   ++meta->rows;
   meta->checksums += checksum;
-  if (change.kind == Kind::kQueue) {
-    meta->next_store_id = std::max(meta->next_store_id, store_id_of(change.row) + 1);
-  }
+  meta->next_store_id = std::max(meta->next_store_id, store_id_in(change) + 1);
 }
 
 MetadataFile::Statements& MetadataFile::statements(Kind kind) {

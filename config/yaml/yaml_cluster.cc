@@ -1,4 +1,5 @@
 #include <array>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <string_view>
@@ -87,6 +88,8 @@ ClusterSettings read_cluster(const YamlValue& value) {
     result.election_timeout_ms = timeout->duration_ms(60'000, /*bare_unit_ms=*/0);
     if (result.election_timeout_ms < 100) timeout->fail_expected("a duration from 100ms to 60s");
   }
+  if (const auto limit = fields.find("handover_limit"))
+    result.handover_limit_bytes = limit->size(0, INT64_MAX);
   if (const auto preferred = fields.find("prefer")) {
     result.preferred = preferred->text();
     if (!result.nodes.contains(result.preferred))

@@ -273,6 +273,7 @@ inline constexpr YamlKey kClusterKeys[] = {
     {"secret", kText},
     {"secret_file", kText},
     {"election_timeout", kNumber},
+    {"handover_limit", kNumber},
     {"clients", 0, nullptr, kFollowerModes},
     {"prefer", kText},
 };

@@ -1,5 +1,6 @@
 #include "server/roles/cluster_process.h"
 
+#include <algorithm>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
@@ -71,7 +72,7 @@ cluster::Node::Events ClusterProcess::node_events() {
   events.follower_lost = [this](const cluster::Member& lost) {
     loops_.drop_tunnels(lost.name, lost.address);
   };
-  events.preferred_ready = [this](const std::string& name) { begin_handover(name); };
+  events.preferred_ready = std::bind_front(&ClusterProcess::hand_over_to_preferred, this);
   return events;
 }
 
@@ -97,6 +98,7 @@ void ClusterProcess::run() {
   int exit_code = 1;
   try {
     exit_code = run_broker(disk);
+    await_successor();
   } catch (const std::exception& error) {
     spdlog::critical("{}", error.what());
   }
@@ -149,6 +151,19 @@ Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>
   return *own_broker_;
 }
 
+// A majority has the transient messages that the broker has just stored, but the node that was
+// asked for may not be part of it.
+void ClusterProcess::await_successor() {
+  constexpr MonotonicMs kPatienceMs = 5000;
+  const std::string name = lifecycle_.successor();
+  const auto lags = [&name](const replication::PeerStatus& peer) {
+    return peer.name == name && peer.reachable && peer.bytes_behind > 0;
+  };
+  const MonotonicMs deadline = clock_.now_ms() + kPatienceMs;
+  while (!name.empty() && clock_.now_ms() < deadline && std::ranges::any_of(status().peers, lags))
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+}
+
 void ClusterProcess::begin_serving() {
   if (!lifecycle_.begin_serving()) {
     if (lifecycle_.exits()) broker_.load()->stop_for_handover();
@@ -173,6 +188,24 @@ void ClusterProcess::update_leader() {
   if (address.empty() || has_logged_startup_) return;
   has_logged_startup_ = true;
   spdlog::info("Server startup complete");
+}
+
+// The node asks again after a minute.
+void ClusterProcess::hand_over_to_preferred(const std::string& name) {
+  const auto checked = [this, name](Loop&, const std::string& loss) {
+    loops_.env().post([this, name, loss] {
+      preferred_waits_ = loss;
+      preferred_checked_at_ = clock_.now_ms();
+      auto& log = log_of(LogArea::kCluster);
+      if (!loss.empty())
+        return log.warn("cluster.prefer waits with the handover to node {}, because {}", name,
+                        loss);
+      log.info("handing over to node {}, which cluster.prefer names", name);
+      begin_handover(name);
+    });
+  };
+  Broker* broker = broker_;
+  broker->loops().control().post([broker, checked](Loop&) { broker->check_handover(checked); });
 }
 
 void ClusterProcess::on_deposed(const std::string& why) {
@@ -264,16 +297,31 @@ void ClusterProcess::end() {
 
 replication::Status ClusterProcess::status() {
   replication::Status report;
-  loops_.call([&] { report = node_.status(); });
+  // The check is repeated every minute for as long as the preferred node is ready.
+  constexpr MonotonicMs kCheckValidMs = 65'000;
+  loops_.call([&] {
+    report = node_.status();
+    if (clock_.now_ms() - preferred_checked_at_ < kCheckValidMs)
+      report.preferred_waits = preferred_waits_;
+  });
   return report;
 }
 
 std::string ClusterProcess::command(const replication::Command& command) {
   std::string refusal;
   loops_.call([&] { refusal = node_.command(command); });
-  if (refusal.empty() && command.type == replication::Command::Type::kHandover)
-    begin_handover(command.name);
-  return refusal;
+  if (!refusal.empty() || command.type != replication::Command::Type::kHandover) return refusal;
+  if (Broker* broker = broker_; broker != nullptr && !command.forced) {
+    const auto loss = await_reply<std::string>(
+        broker->loops().control(),
+        [broker](Loop&, const Reply<std::string>& reply) { broker->check_handover(reply); });
+    if (!loss.empty())
+      return loss +
+             ". Wait for the consumers, raise the limit, or run `leveretctl cluster handover "
+             "--force`";
+  }
+  begin_handover(command.name);
+  return "";
 }
 
 std::shared_ptr<backup::Snapshot> ClusterProcess::take_snapshot() {

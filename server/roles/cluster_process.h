@@ -48,10 +48,12 @@ class ClusterProcess {
   // Runs on the main thread until the broker has stopped. Returns the broker's exit code.
   int run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk);
   Broker& start_broker(const std::shared_ptr<cluster::ClusterDisk>& disk);
+  void await_successor();
 
   // These run on the replica's thread.
   void tick();
   void update_leader();
+  void hand_over_to_preferred(const std::string& name);
   void on_deposed(const std::string& why);
   void on_failed(const std::string& what);
 
@@ -99,6 +101,8 @@ class ClusterProcess {
   // Only the replica's thread uses these.
   Watchdog watchdog_;
   bool has_logged_startup_ = false;
+  std::string preferred_waits_;  // see replication::Status
+  MonotonicMs preferred_checked_at_ = 0;
 };
 
 }  // namespace leveret::server

@@ -60,7 +60,8 @@ void NodeConfiguration::accept(config::Configuration fresh) {
   std::string preferred = fresh.settings.cluster ? fresh.settings.cluster->preferred : "";
   // A broker that starts later must use the values that the node is running with.
   fresh.settings.data_dir = initial_settings_.data_dir;
-  fresh.settings.cluster = initial_settings_.cluster;
+  const auto given = std::exchange(fresh.settings.cluster, initial_settings_.cluster);
+  if (given) fresh.settings.cluster->handover_limit_bytes = given->handover_limit_bytes;
   fresh.settings.durability = initial_settings_.durability;
   const Lock lock(mutex_);
   current_ = std::move(fresh);

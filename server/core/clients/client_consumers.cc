@@ -7,6 +7,7 @@
 #include "config/model/arguments.h"
 #include "config/model/refusals.h"
 #include "server/core/clients/questions.h"
+#include "server/core/control/non_durable.h"
 #include "server/core/queues/dead_letter.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/tracing.h"
@@ -28,6 +29,15 @@ void confirm_settlements(Loop& loop, std::uint16_t queue_loop, const PublishedMa
     });
   };
   loop.tell(queue_loop, Task(tell));
+}
+
+void report_first_consumer(Loop& home, const QueueHost& host) {
+  const QueueIdentity& queue = host.identity();
+  if (!queue.auto_delete || queue.durable || queue.store_id == 0 || host.counts().consumers != 1)
+    return;
+  send_to_control(home, [queue](Control& control) {
+    note_queue_used(control, queue.vhost, queue.name, queue.id);
+  });
 }
 
 }  // namespace
@@ -91,12 +101,14 @@ void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consume
   const bool is_local = queue.id().loop == connection_.loop().index() && !consumer.only_takes_mail;
   const auto question =
       [wanted = static_cast<const Consumer&>(consumer), receiver = is_local ? &consumer : nullptr,
-       global_prefetch,
+       global_prefetch, home = &connection_.loop().loops().at(queue.id().loop),
        no_queue = config::no_queue_error(queue.name(), connection_.client().vhost_name())](
           QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply(ConsumeResult{no_queue, {}, 0});
         if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
-        reply(host->consume(wanted, receiver, global_prefetch));
+        const ConsumeResult started = host->consume(wanted, receiver, global_prefetch);
+        report_first_consumer(*home, *host);
+        reply(started);
       };
   // The consumer still exists here, because its queue can cancel it only after this answer.
   const auto answered = [this, queue, &consumer, global_prefetch,

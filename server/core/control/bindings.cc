@@ -11,6 +11,7 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/discarded_queues.h"
 #include "server/core/control/exchanges.h"
+#include "server/core/control/non_durable.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/rule_warnings.h"
 #include "server/core/queues/message_history.h"
@@ -112,6 +113,7 @@ bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& bindin
   if ((is_new || adopted) && is_stored(vhost, binding))
     control.turn.record(put_change(vhost, binding));
   if (!is_new) return false;
+  note_exchange_used(control, vhost, binding.source);
   emit_binding_event(control.turn, LifecycleEvent::Kind::kBindingCreated, vhost, binding);
   control.turn.record_undo(vhost, [&control, binding](Vhost& same) {
     same.routes.unbind(binding);

@@ -5,7 +5,6 @@
 
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/queues.h"
-#include "server/core/control/rows.h"
 #include "server/core/queues/delayed_message.h"
 #include "server/runtime/process/log_area.h"
 
@@ -32,10 +31,11 @@ QueueId put_delay_queue(Control& control, Vhost& vhost, const ExchangeRecord& ex
   wanted.vhost = vhost.name;
   wanted.name = name;
   wanted.loop = control.homes.take_home();
-  wanted.durable = is_stored(exchange);
+  wanted.durable = exchange.durable;
   wanted.origin = exchange.origin;
   QueueRecord record;
   record.from_arguments = delay_settings(exchange.spec.name);
+  if (exchange.has_row) record.store_id = control.turn.take_store_id();
   put_queue(control, vhost, wanted, std::move(record));
   return vhost.queues[name].id;
 }
@@ -48,7 +48,7 @@ bool load_delay_queue(Control& control, Vhost& vhost, const config::StoredQueue&
   wanted.vhost = vhost.name;
   wanted.name = name;
   wanted.loop = control.homes.take_home();
-  wanted.durable = true;
+  wanted.durable = stored.definition.durable;
   wanted.origin = stored.origin;
   QueueRecord record;
   record.from_arguments = delay_settings(exchange);

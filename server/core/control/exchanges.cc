@@ -153,6 +153,7 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
                   exchange::ExchangeType type, const std::optional<std::string>& alternate) {
   ExchangeRecord record;
   record.durable = wanted.durable;
+  record.has_row = !wanted.durable && control.stores_non_durable;
   record.auto_delete = wanted.auto_delete;
   record.origin = wanted.origin;
   record.alternate_argument = alternate;

@@ -15,7 +15,7 @@ namespace leveret::server {
 namespace {
 
 bool wants_key_queue(const ExchangeRecord& exchange) {
-  if (!is_stored(exchange)) return false;
+  if (!exchange.durable || !is_stored(exchange)) return false;
   const config::EffectiveKey* key = exchange.policy.find(config::kCachePersistenceKey);
   if (key == nullptr || key->policy == nullptr)
     return config::asks_for_disk_cache(protocol::FieldTable(exchange.spec.arguments));

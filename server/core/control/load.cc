@@ -14,6 +14,7 @@
 #include "server/core/control/file_origins.h"
 #include "server/core/control/key_queues.h"
 #include "server/core/control/mqtt_sessions.h"
+#include "server/core/control/non_durable.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/rule_warnings.h"
@@ -45,7 +46,7 @@ void load_exchanges(Control& control, const config::StoredDefinitions& stored,
     ExchangeDeclaration wanted;
     wanted.vhost = definition.vhost;
     wanted.name = definition.name;
-    wanted.durable = true;
+    wanted.durable = definition.durable;
     wanted.auto_delete = definition.auto_delete;
     wanted.internal = definition.internal;
     wanted.arguments = definition.arguments;
@@ -86,7 +87,7 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
     wanted.vhost = queue.definition.vhost;
     wanted.name = queue.definition.name;
     wanted.loop = control.homes.take_home();
-    wanted.durable = true;
+    wanted.durable = queue.definition.durable;
     wanted.auto_delete = queue.definition.auto_delete;
     wanted.arguments = queue.definition.arguments;
     wanted.origin = queue.origin;
@@ -110,11 +111,12 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
 }
 
 void load_binding(Control& control, const config::BindingDefinition& definition,
-                  config::Origin origin, bool drop_dangling) {
+                  config::Origin origin, bool drop_dangling, bool is_non_durable = false) {
   Vhost& vhost = require_vhost(control, definition.vhost);
   const exchange::Binding binding = to_binding(definition);
   const auto source = vhost.exchanges.find(binding.source);
   const bool complete = source != vhost.exchanges.end() &&
+                        has_non_durable_row(vhost, binding) == is_non_durable &&
                         (binding.to_exchange ? vhost.exchanges.contains(binding.destination)
                                              : vhost.queues.contains(binding.destination));
   if (complete &&
@@ -147,9 +149,22 @@ void load_binding(Control& control, const config::BindingDefinition& definition,
   }
 }
 
+void load_non_durable_bindings(Control& control, const config::NonDurableRows& rows) {
+  for (const auto& [definition, origin] : rows.bindings) {
+    const Vhost* vhost = control.vhosts.find(definition.vhost);
+    if (vhost != nullptr && has_non_durable_row(*vhost, to_binding(definition))) {
+      load_binding(control, definition, origin, /*drop_dangling=*/false, /*is_non_durable=*/true);
+    } else {
+      control.turn.record_always(
+          config::removal(config::as_non_durable(config::put_binding(definition, origin))));
+    }
+  }
+}
+
 }  // namespace
 
 void load_definitions(Control& control, const config::StoredDefinitions& stored,
+                      const config::NonDurableRows& non_durable,
                       config::MetadataDatabase& database) {
   const Turn::Recording recording(control.turn, false);
   std::size_t failures = 0;
@@ -158,11 +173,13 @@ void load_definitions(Control& control, const config::StoredDefinitions& stored,
   load_queues(control, stored);
   load_waiting_queues(control, stored);
   complete_delay_queues(control);
-  std::size_t bindings = 0;
+  std::size_t bindings = control.stores_non_durable ? non_durable.bindings.size() : 0;
   database.read_bindings([&](const config::Stored<config::BindingDefinition>& row) {
     load_binding(control, row.definition, row.origin, failures == 0);
     ++bindings;
   });
+  load_non_durable_bindings(control, non_durable);
+  schedule_auto_deletes(control, non_durable);
   load_origins(control, stored);
   mqtt::sweep_leftovers(control);
   if (stored.queues.empty() && stored.exchanges.empty() && bindings == 0) return;

@@ -178,6 +178,8 @@ ErrorResult create_queue(Control& control, Vhost& vhost, const QueueDeclaration&
                                       "': queue limit in vhost '" + vhost.name + "' (" +
                                       std::to_string(queue_max) + ") is reached");
   }
+  if (control.stores_non_durable && !wanted.exclusive)
+    record.store_id = control.turn.take_store_id();
   put_queue(control, vhost, wanted, std::move(record));
   ++control.churn[NodeCount::kQueueCreated];
   return std::nullopt;

@@ -1,5 +1,6 @@
 #include "server/core/control/rows.h"
 
+#include "config/metadata/non_durable_rows.h"
 #include "exchange/types/delayed.h"
 #include "server/core/control/discarded_queues.h"
 
@@ -7,10 +8,25 @@ namespace leveret::server {
 
 bool is_stored(const ExchangeRecord& exchange) {
   // Every vhost has those that begin with amq. from the start.
-  return exchange.durable && !exchange.spec.name.starts_with("amq.");
+  return (exchange.durable || exchange.has_row) && !exchange.spec.name.starts_with("amq.");
+}
+
+bool has_non_durable_row(const Vhost& vhost, const exchange::Binding& binding) {
+  const auto source = vhost.exchanges.find(binding.source);
+  if (source == vhost.exchanges.end()) return false;
+  const ExchangeRecord& from = source->second;
+  if (!from.durable && !from.has_row) return false;
+  if (binding.to_exchange) {
+    const auto to = vhost.exchanges.find(binding.destination);
+    return to != vhost.exchanges.end() && (from.has_row || to->second.has_row);
+  }
+  const auto to = vhost.queues.find(binding.destination);
+  return to != vhost.queues.end() && to->second.store_id != 0 &&
+         (from.has_row || !to->second.durable);
 }
 
 bool is_stored(const Vhost& vhost, const exchange::Binding& binding) {
+  if (has_non_durable_row(vhost, binding)) return true;
   const auto source = vhost.exchanges.find(binding.source);
   if (source == vhost.exchanges.end() || !source->second.durable) return false;
   // The file makes it again at every start, and then it must be as old as it was.
@@ -36,7 +52,9 @@ config::ExchangeDefinition to_definition(const Vhost& vhost, const ExchangeRecor
 }
 
 config::Change put_change(const Vhost& vhost, const ExchangeRecord& exchange) {
-  return config::put_exchange(to_definition(vhost, exchange), exchange.origin);
+  config::Change put = config::put_exchange(to_definition(vhost, exchange), exchange.origin);
+  if (exchange.durable) return put;
+  return config::as_non_durable(put, exchange.was_used);
 }
 
 config::QueueDefinition to_definition(const Vhost& vhost, const std::string& name,
@@ -53,10 +71,12 @@ config::QueueDefinition to_definition(const Vhost& vhost, const std::string& nam
 config::Change put_change(const Vhost& vhost, const std::string& name, const QueueRecord& queue) {
   config::QueueDefinition definition = to_definition(vhost, name, queue);
   if (queue.from_arguments->holds_discards) definition.name = kStoredDiscardedQueue;
-  return config::put_queue(definition, queue.store_id, queue.origin,
-                           {.paused = queue.from_arguments->paused,
-                            .knows_redelivery_arguments = !queue.is_legacy,
-                            .previous_arguments = queue.previous_arguments});
+  config::Change put = config::put_queue(definition, queue.store_id, queue.origin,
+                                         {.paused = queue.from_arguments->paused,
+                                          .knows_redelivery_arguments = !queue.is_legacy,
+                                          .previous_arguments = queue.previous_arguments});
+  if (queue.durable) return put;
+  return config::as_non_durable(put, queue.was_used);
 }
 
 config::Change put_change(const Vhost& vhost, const exchange::Binding& binding) {
@@ -73,8 +93,10 @@ config::Change put_change(const Vhost& vhost, const exchange::Binding& binding) 
     definition.expires_at_ms = bound->expires_at_ms;
   }
   const bool of_file = vhost.file_bindings.contains(binding);
-  return config::put_binding(definition,
-                             of_file ? config::Origin::kConfiguration : config::Origin::kClient);
+  config::Change put = config::put_binding(
+      definition, of_file ? config::Origin::kConfiguration : config::Origin::kClient);
+  if (!has_non_durable_row(vhost, binding)) return put;
+  return config::as_non_durable(put);
 }
 
 exchange::Binding to_binding(const config::BindingDefinition& definition) {

@@ -20,7 +20,8 @@ QueueId put_waiting_queue(Control& control, Vhost& vhost, const std::string& tar
   wanted.vhost = vhost.name;
   wanted.name = waiting_queue_name(target);
   wanted.loop = vhost.queues.at(target).id.loop;
-  wanted.durable = vhost.queues.at(target).store_id != 0;
+  const bool target_is_stored = vhost.queues.at(target).store_id != 0;
+  wanted.durable = target_is_stored && vhost.queues.at(target).durable;
   config::QueueSettings settings;
   // Like a delay queue, it has no routes and no policy, and clients cannot delete it.
   settings.delays = true;
@@ -29,7 +30,7 @@ QueueId put_waiting_queue(Control& control, Vhost& vhost, const std::string& tar
   settings.dead_letter_routing_key = target;
   QueueRecord record;
   record.from_arguments = std::move(settings);
-  record.store_id = store_id;
+  record.store_id = store_id == 0 && target_is_stored ? control.turn.take_store_id() : store_id;
   put_queue(control, vhost, wanted, std::move(record));
   // It is locked like its target. It is deleted with the target, so the owner does not list it.
   QueueRecord& waiting = vhost.queues.at(wanted.name);
@@ -80,7 +81,8 @@ void load_waiting_queues(Control& control, const config::StoredDefinitions& stor
     if (!is_waiting_queue(name)) continue;
     Vhost& vhost = *control.vhosts.find(queue.definition.vhost);
     const std::string target = name.substr(kWaitingQueuePrefix.size());
-    if (const QueueRecord* record = vhost.find_queue(target)) {
+    const QueueRecord* record = vhost.find_queue(target);
+    if (record != nullptr && record->durable == queue.definition.durable) {
       attach_waiting_queue(control, record->id,
                            put_waiting_queue(control, vhost, target, queue.store_id));
       continue;

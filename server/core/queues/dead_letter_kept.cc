@@ -79,7 +79,9 @@ void DeadLetters::publish_kept_here(const Letter& letter, const Route& route) {
   const queue::store::OpenRecord record(store, message);
   publish_here(letter, message, route.targets,
                [&route](const QueueHost& host) { return route.leads_to(host); });
-  queues_of(loop_).find(letter.queue_id)->dead_letter_moved(letter.effect.seq);
+  const auto moved = queues_of(loop_).find(letter.queue_id)->dead_letter_moved(letter.effect.seq);
+  // The previous leader of a cluster may have stored it.
+  if (moved && moved->appended) store.settle_with_record(letter.source, *moved);
 }
 
 void DeadLetters::ask_for_room(const Letter& letter, const Route& route) {

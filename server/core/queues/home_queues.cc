@@ -122,7 +122,7 @@ void HomeQueues::await_lease() {
 
 // Deliveries wait while the journal cannot write the records that they cause.
 bool HomeQueues::may_deliver() const {
-  return !dirty_.empty() && !journal_of(loop_).is_stuck();
+  return !dirty_.empty() && !is_frozen_ && !journal_of(loop_).is_stuck();
 }
 
 void HomeQueues::deliver() {

@@ -29,11 +29,12 @@ namespace leveret::server {
 QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSettings& settings)
     : loop_(loop),
       identity_(std::move(identity)),
-      core_({identity_.store_id != 0, identity_.auto_delete, StreamHost::core_settings(settings),
-             store_of(loop).journal_file(), paging_of(loop).page_sizes(), paging_of(loop).thrifty(),
-             &queues_of(loop).field_reader(), &queues_of(loop).dead_letters().space(),
-             store_of(loop).page_reader()},
-            loop.now()),
+      core_(
+          {identity_.durable && identity_.store_id != 0, identity_.auto_delete,
+           StreamHost::core_settings(settings), store_of(loop).journal_file(),
+           paging_of(loop).page_sizes(), paging_of(loop).thrifty(), &queues_of(loop).field_reader(),
+           &queues_of(loop).dead_letters().space(), store_of(loop).page_reader()},
+          loop.now()),
       statistics_(loop.now()),
       gets_(loop, *this),
       timer_(loop, [this] { on_timer(); }) {
@@ -124,7 +125,7 @@ void QueueHost::report_discards() {
     } else if (is_deletion) {
       what.intended = true;
     }
-    if ((is_deletion || what.reason == DiscardReason::kPurged) && identity_.store_id != 0 &&
+    if ((is_deletion || what.reason == DiscardReason::kPurged) && identity_.durable &&
         what.because.empty()) {
       log_of(LogArea::kQueue)
           .info("{} messages were {} queue '{}' in vhost '{}'", what.count,
@@ -368,6 +369,7 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
 }
 
 void QueueHost::on_timer() {
+  if (queues_of(loop_).is_frozen()) return;
   if (core_.awaits_disk()) queues_of(loop_).mark_dirty(*this);
   EffectsLease effects(loop_);
   core_.on_timer(loop_.now(), effects.get());

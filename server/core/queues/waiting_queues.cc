@@ -94,7 +94,7 @@ void WaitingQueues::admit_all() {
 // The target delivers a batch only when it is durable, so a second one would just pile up there.
 void WaitingQueues::admit_batch(Line& line, QueueHost& waiting, QueueHost& target) {
   constexpr std::uint64_t kBatchBytes = std::uint64_t{512} * 1024;
-  if (line.is_moving || target.is_leaving()) return;
+  if (line.is_moving || target.is_leaving() || queues_of(loop_).is_frozen()) return;
   std::uint64_t bytes = 0;
   while (bytes < kBatchBytes) {
     const std::uint64_t moved = admit_first(line, waiting, target);

@@ -5,7 +5,6 @@
 
 #include "queue/store/record.h"
 #include "server/ha/cluster/membership.h"
-#include "server/runtime/process/log_area.h"
 
 namespace leveret::cluster {
 
@@ -174,8 +173,6 @@ void Leadership::watch_preferred_node() {
   }
   if (!is_serving_ || node_.now() - *preferred_since_ < kHealthyMs) return;
   preferred_since_.reset();
-  server::log_of(config::LogArea::kCluster)
-      .info("handing over to node {}, which cluster.prefer names", preferred);
   callbacks_.preferred_ready(preferred);
 }
 

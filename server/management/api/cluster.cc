@@ -27,7 +27,7 @@ void write_cluster_status(JsonWriter& out, const replication::Status& status) {
   out.field("name", status.cluster).field("node", status.node).field("role", status.role);
   out.field("leader", status.leader).field("serving", status.serving).field("term", status.term);
   out.field("commit", status.commit).field("log_bytes", status.log_bytes);
-  out.field("preferred", status.preferred);
+  out.field("preferred", status.preferred).field("preferred_waits", status.preferred_waits);
   out.objects("nodes", status.peers, [&](const replication::PeerStatus& peer) {
     out.field("name", peer.name).field("address", peer.address).field("role", peer.role);
     out.field("votes", peer.votes)
@@ -57,7 +57,8 @@ Endpoints cluster_endpoints() {
        }},
       {"POST", "cluster/handover/:name?", kAdministrator,
        [](Call& call) {
-         return run_cluster_command(call, {kHandover, call.part("name").value_or("")});
+         return run_cluster_command(
+             call, {kHandover, call.part("name").value_or(""), "", call.asks("force")});
        }},
   };
 }

@@ -6,6 +6,7 @@
 #include "config/metadata/metadata_encode.h"
 #include "config/metadata/metadata_recovery.h"
 #include "config/metadata/metadata_schema.h"
+#include "config/metadata/non_durable_rows.h"
 
 namespace leveret::server {
 namespace {
@@ -37,6 +38,8 @@ DefinitionsCheck check_definitions(const std::string& directory) {
                                    [&](const auto& damage) { return damage.file == problem.name; });
     if (!known) result.damages.push_back({problem.name, 0, 0, problem.what});
   }
+  const config::NonDurableRows non_durable = config::take_non_durable_rows(&found.definitions);
+  for (const auto& queue : non_durable.queues) found.definitions.queues.push_back(queue.stored);
   for (const config::StoredQueue& queue : found.definitions.queues) {
     result.queues[queue.store_id] = {queue.definition.vhost, queue.definition.name};
   }

@@ -13,7 +13,7 @@ test_batch(management/diagnosis/queue_diagnosis core/durability/data_directory c
 test_batch(runtime/options/options ha/network/tunnel runtime/process/cgroup runtime/process/memory_plan
            runtime/process/printable_text core/queues/death_history core/queues/delayed_message
            core/queues/delivery_count core/queues/message_history core/queues/queue_deletion
-           core/queues/discards)
+           core/queues/discards core/queues/transient_handover)
 test_batch(runtime/process/log_sink core/queues/queue_names core/queues/under_way core/rate_limits/token_bucket
            ha/replication/database_on_disk ha/replication/entry_log ha/replication/manifest ha/replication/operation
            ha/replication/replica ha/replication/warm_standby roles/node_lifecycle core/control/control

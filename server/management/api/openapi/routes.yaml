@@ -516,12 +516,14 @@ Broker and cluster:
   GET /api/cluster-name: {summary: Show the cluster name, 200: ClusterName}
   PUT /api/cluster-name: {summary: Set the cluster name, body: {name: string!}, 204: empty}
   GET /api/cluster: {summary: Show the cluster nodes and warm standbys, 200: Cluster}
-  POST /api/cluster/handover: &cluster
+  POST /api/cluster/handover: &handover
     summary: Transfer the leadership to any other node
-    202: empty The change has begun. Poll `GET /api/cluster` to see when it is complete.
-    400: Error The broker is not in a cluster.
-    409: Error The cluster refuses the change.
-  POST /api/cluster/handover/{node}: {<<: *cluster, summary: Transfer the leadership to a node}
+    query: {force: boolean=false Hands over even if that drops transient messages.}
+    <<: &cluster
+      202: empty The change has begun. Poll `GET /api/cluster` to see when it is complete.
+      400: Error The broker is not in a cluster.
+      409: Error The cluster refuses the change.
+  POST /api/cluster/handover/{node}: {<<: *handover, summary: Transfer the leadership to a node}
   PUT /api/cluster/nodes/{node}: {<<: *cluster, summary: Add a node, body: {address: string}}
   DELETE /api/cluster/nodes/{node}:
     <<: *cluster

@@ -824,6 +824,7 @@ Cluster:
   role: string On a single broker, it is `source`, and `nodes` lists the warm standbys.
   leader: string
   preferred: string The preferred leader.
+  preferred_waits: string Why the leader does not hand over to the preferred node.
   serving: boolean
   term: integer
   commit: integer The index of the last committed log entry.

@@ -14,6 +14,8 @@ namespace {
 constexpr CommandOption kForceRemovalOption{
     "yes", "", "Remove the node even if the remaining nodes could not survive another failure.",
     'y'};
+constexpr CommandOption kForceHandoverOption{"force", "",
+                                             "Hand over even if that drops transient messages."};
 
 std::optional<JsonFields> find_member(const JsonFields& cluster, const std::string& name) {
   for (const JsonFields& node : cluster.objects("nodes")) {
@@ -51,6 +53,8 @@ void show_cluster(const Invocation& call) {
   }
   if (call.is_verbose() && !cluster.text_or("preferred").empty())
     print_out("The preferred leader is node {}\n", cell_text(cluster, "preferred"));
+  if (call.is_verbose() && !cluster.text_or("preferred_waits").empty())
+    print_out("It waits, because {}\n", cell_text(cluster, "preferred_waits"));
   Columns columns{"name",          "address",      "role",      "votes",  "reachable",
                   "fetches_files", "bytes_behind", "ms_behind", "version"};
   // Scripts count columns, so new ones go to the end.
@@ -61,7 +65,8 @@ void show_cluster(const Invocation& call) {
 
 void hand_over_to(const Invocation& call, const std::string& name) {
   const std::int64_t term = call.get("cluster").integer("term");
-  call.ask("POST", "cluster/handover/" + percent_encode(name));
+  call.ask("POST",
+           "cluster/handover/" + percent_encode(name) + (call.has("force") ? "?force=true" : ""));
   std::string leader;
   await_cluster(call, [&](const JsonFields& now) {
     leader = now.text("leader");
@@ -114,9 +119,9 @@ void run_cluster(const Invocation& call) {
     throw Failure(EX_USAGE,
                   "leveretctl cannot recover a cluster, because it only talks to running nodes. "
                   "Stop this node, then run `leveret cluster recover --from-this-node`");
-  throw Failure(
-      EX_USAGE,
-      "Usage: cluster status | add NODE [ADDRESS] | remove NODE [--yes] | handover [NODE]");
+  throw Failure(EX_USAGE,
+                "Usage: cluster status | add NODE [ADDRESS] | remove NODE [--yes] | handover "
+                "[NODE] [--force]");
 }
 
 void forget_node(const Invocation& call) {
@@ -140,7 +145,7 @@ CommandGroup cluster_commands() {
            "directory. The node fetches the data, and then votes.\n`cluster remove NODE` removes a "
            "node.\n`cluster handover [NODE]` makes another node the leader.",
        .example = "cluster handover b",
-       .options = {kForceRemovalOption},
+       .options = {kForceRemovalOption, kForceHandoverOption},
        .run = run_cluster},
       {.usage = "cluster_status",
        .summary = "Show the cluster in rabbitmqctl's format",
