@@ -48,6 +48,40 @@ pageTest('lost messages come first, and each finding leads to its next step', as
   for (const label of await times.allInnerTexts()) assert.match(label, /^\d\d:\d\d(:\d\d)?$/);
 });
 
+pageTest(
+  'a loss links to its discarded messages, which can be searched, restored and routed again',
+  async (it) => {
+    const shop = await openShop(it);
+    await shop.assertQueue('sms', { maxLength: 2 });
+    await send(shop, '', 'sms', numbered(5));
+    await send(shop, 'orders', 'order.asia.new', numbered(2));
+    await shop.purgeQueue('sms');
+    await eventually(async () => (await it.depth('leveret.discarded')) === 7);
+
+    await it.visit('now');
+    await it.page.locator('.finding-list > li', { hasText: 'sms' }).getByText('Show messages').click();
+    const shows = (count) => eventually(async () => (await it.page.locator('.messages > li').count()) === count);
+    await shows(3);
+    await it.type({ Rule: 'body.order = 1' });
+    await it.page.keyboard.press('Enter');
+    await shows(1);
+    await it.press('Restore');
+    await it.press('Restore 1 message');
+    await it.sees('Restored 1; 6 left.');
+    assert.equal(String((await shop.get('sms')).content), '{"order":1}');
+
+    await shop.bindQueue('orders.eu', 'orders', 'order.asia.#');
+    await it.type({ Rule: '' });
+    await it.press('2 unroutable at exchange orders');
+    await shows(2);
+    await it.press('Route again');
+    await it.press('Route 2 messages');
+    await it.sees('Routed 2; 4 left.');
+    assert.equal(await it.depth('orders.eu'), 2);
+  },
+  { discarded: { max_bytes: '16MiB' } },
+);
+
 test('a value axis covers its curves with distinct labels', () => {
   const rounded = (n) => String(Math.round(n * 10) / 10);
   for (let highest = 0; highest < 1e13; highest = highest * 1.37 + 0.01) {

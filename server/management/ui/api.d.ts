@@ -74,6 +74,7 @@ type Queue = Resource &
     severity: Severity | 'none';
     reason: string;
     may_send: boolean;
+    holds_discards?: boolean;
     state: 'running' | 'paused';
     paused_by_policy?: string;
     keeps_purged?: boolean;
@@ -136,10 +137,15 @@ type Message = Texts<'exchange' | 'routing_key' | 'payload' | 'payload_encoding'
   Partial<Numbers<'id' | 'position' | 'age_ms'>> & {
     payload_bytes: number;
     redelivered?: boolean;
+    discard?: Discard;
     properties: Table & { headers?: Table };
   };
 type TailSample = Message & Numbers<'time_ms' | 'queue_count'> & { queues: string[]; delayed: boolean };
-type Look = { messages: Message[]; more: boolean };
+type Discard = Texts<'reason' | 'kind' | 'source'> & { user?: string };
+type DiscardedSummary = { groups: (Discard & { messages: number })[]; more: boolean; searched: number };
+/** The keys of a message filter that say why and where messages have died or were discarded. */
+type MessageCause = Record<string, string>;
+type Look = { messages: Message[]; more: boolean; undecided?: number };
 type Relocation = Numbers<'matched' | 'done' | 'also_consumed' | 'messages_ready'> & {
   destinations: { queue: string; matched: number; consumers: number; problem?: string }[];
 };

@@ -3,9 +3,10 @@ type UnroutableKey = Numbers<'count' | 'last_at'> & { routing_key: string; delay
     Texts<'user' | 'client' | 'connection'>
   >;
 type FullFinding = Finding &
-  Partial<Texts<'connection' | 'policy' | 'exchange' | 'routing_key'>> & {
+  Partial<Texts<'connection' | 'policy' | 'exchange' | 'routing_key' | 'reason'>> & {
     loss: boolean;
     deleted?: boolean;
+    kept?: boolean;
     unroutable_keys?: UnroutableKey[];
   };
 type DiagnosedQueue = Queue & { loss?: boolean };

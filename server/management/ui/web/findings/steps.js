@@ -100,8 +100,19 @@ async function dismiss({ vhost, name, kind }) {
   await refresh();
 }
 
+/** @param {FullFinding} it */
+const keptMessages = ({ vhost, name, kind, reason }) =>
+  open('step.discarded', 'queue', {
+    vhost,
+    name: 'leveret.discarded',
+    discard_reason: reason,
+    discard_kind: kind,
+    discard_source: name || 'amq.default',
+  });
+
 /** @type {(it: FullFinding) => Content} */
 export const nextSteps = (it) => [
+  it.kept && keptMessages(it),
   !it.deleted && objectSteps(it),
   it.loss && button(t('step.dismiss'), () => dismiss(it)),
 ];

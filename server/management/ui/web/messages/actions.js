@@ -22,7 +22,7 @@ const PROBLEM_COLUMN = { head: 'remark', cell: (it) => it.problem && t('move.sta
  * Returns what has happened; nothing if the user says no.
  * @param {Batch} batch
  * @param {'move' | 'copy' | 'redrive' | 'remove'} verb
- * @param {{destination?: string, count?: number}} terms
+ * @param {{destination?: string, count?: number, route?: boolean}} terms
  */
 export async function relocate({ queue, path, filter, changed }, verb, terms = {}) {
   /** @type {Relocation} */
@@ -37,16 +37,17 @@ export async function relocate({ queue, path, filter, changed }, verb, terms = {
   const problems = plan.destinations.some((it) => it.problem) ? [PROBLEM_COLUMN] : [];
   const details = [
     terms.destination && h('p', {}, t(values.consumers ? 'move.consumers' : 'move.no_consumer', values)),
-    verb === 'redrive' && table([...DESTINATION_COLUMNS, ...problems], plan.destinations),
-    (verb === 'redrive' || verb === 'move') && h('p', {}, t('move.may_refuse', values)),
+    (verb === 'redrive' || problems.length > 0) && table([...DESTINATION_COLUMNS, ...problems], plan.destinations),
+    (verb === 'redrive' || verb === 'move') && !queue.holds_discards && h('p', {}, t('move.may_refuse', values)),
   ];
-  if (!(await agreed(t(`${verb}.question`, values), t(`${verb}.verb`, values), details))) return undefined;
+  const wording = verb !== 'redrive' || !queue.holds_discards ? verb : terms.route ? 'reroute' : 'restore';
+  if (!(await agreed(t(`${wording}.question`, values), t(`${wording}.verb`, values), details))) return undefined;
   // More may have come meanwhile than the question has named.
   /** @type {Relocation} */
   const result = await request('POST', `${path}/${verb}`, { filter, ...terms, count: plan.matched });
   await changed();
   return [
-    t(`${verb}.done`, { n: result.done, left: result.messages_ready }),
+    t(`${wording}.done`, { n: result.done, left: result.messages_ready }),
     ...result.destinations.map(({ problem }) => problem && t('move.rest', { problem })),
     result.also_consumed && t('move.twice', { n: result.also_consumed }),
   ]
@@ -96,13 +97,17 @@ async function download({ queue, path, filter }) {
  */
 export function batchButtons(batch, hasDeadLetters) {
   /** @param {'redrive' | 'remove'} verb */
-  const atOnce = (verb) => async () => {
-    const outcome = await relocate(batch, verb);
+  const atOnce = (verb, terms = {}) => async () => {
+    const outcome = await relocate(batch, verb, terms);
     if (outcome) tell(outcome);
   };
   const mayLeave = batch.queue.type !== 'stream';
   return [
     batch.queue.may_send && [
+      batch.queue.holds_discards && [
+        button(t('restore'), atOnce('redrive')),
+        button(t('reroute'), atOnce('redrive', { route: true })),
+      ],
       mayLeave && button(t('move'), () => askWhereTo(batch, 'move')),
       button(t('copy'), () => askWhereTo(batch, 'copy')),
       mayLeave && hasDeadLetters && button(t('redrive'), atOnce('redrive')),

@@ -6,6 +6,7 @@ import { refresh } from '../core/live.js';
 import { sayError, t } from '../core/words.js';
 import { batchButtons, consumeForm } from './actions.js';
 import { deadLetterSummary } from './dead-letters.js';
+import { discardedSummary } from './discarded.js';
 import { bodyBytes, deathsOf, messageDetails } from './message.js';
 import { aside, bar, button, chooser, saveFile } from '../parts/blocks.js';
 import { lineInput } from '../parts/fields.js';
@@ -45,7 +46,7 @@ function selectableList(source, messages, filter) {
       ),
       batchButtons(
         { ...source, filter: ids.length ? { ids } : filter },
-        messages.some((it) => deathsOf(it).length),
+        messages.some((it) => deathsOf(it).length && !it.discard),
       ),
     ]);
   };
@@ -82,6 +83,11 @@ export function messageBrowser(queue, path) {
   /** @type {(label: TextKey, attributes: Attributes) => HTMLInputElement} */
   const input = (label, attributes) => lineInput({ 'aria-label': t(label), placeholder: t(label), ...attributes });
   const text = input('messages.find', { type: 'search', value: param('find') });
+  const rule = input('discarded.rule', {
+    type: 'search',
+    placeholder: t('discarded.rule_example'),
+    value: queue.holds_discards ? param('rule') : '',
+  });
   // People count the positions in a queue from 1, and a stream has its offsets.
   const base = queue.type === 'stream' ? 0 : 1;
   const from = input(base ? 'messages.from' : 'messages.from_offset', {
@@ -95,7 +101,9 @@ export function messageBrowser(queue, path) {
     ['back', t('messages.backwards')],
   ];
   const order = chooser('messages.order', orders, param('order'), fromStart);
-  let cause = param('died_in') ? { reason: param('reason'), died_in: param('died_in') } : undefined;
+  const causeKeys = queue.holds_discards ? ['discard_source', 'discard_kind', 'discard_reason'] : ['died_in', 'reason'];
+  let cause = param(causeKeys[0]) ? Object.fromEntries(causeKeys.map((key) => [key, param(key)])) : undefined;
+  const causeParams = () => Object.fromEntries(causeKeys.map((key) => [key, cause?.[key]]));
   const summary = h('div', { class: 'bar dead-letters', hidden: true });
   const output = h('div', { tabindex: -1 });
   const source = { queue, path, changed: () => Promise.all([look(), refresh()]) };
@@ -108,24 +116,24 @@ export function messageBrowser(queue, path) {
     // A client can write any reason into x-death, and the broker refuses to filter by an unknown one.
     return look().catch((error) => {
       cause = before;
-      noteInAddress({ reason: cause?.reason, died_in: cause?.died_in });
+      noteInAddress(causeParams());
       throw error;
     });
   }
 
   async function look() {
-    const filter = { contains: text.value, ...cause };
+    const filter = { contains: text.value, ...cause, ...(rule.value && { rule: rule.value }) };
     const backwards = Boolean(order.value);
     if (output.isConnected)
       noteInAddress({
         find: text.value,
         order: order.value,
         from: from.value,
-        reason: cause?.reason,
-        died_in: cause?.died_in,
+        rule: rule.value,
+        ...causeParams(),
       });
     /** @type {Look} */
-    const { messages, more } = await request('POST', `${path}/peek`, {
+    const { messages, more, undecided } = await request('POST', `${path}/peek`, {
       count: SHOWN,
       truncate: BYTES_SHOWN,
       filter,
@@ -137,22 +145,25 @@ export function messageBrowser(queue, path) {
       output.focus();
       return look();
     };
-    if (cause || !summary.hidden || messages.some((it) => deathsOf(it).length)) {
+    if (queue.holds_discards) {
+      patch(summary, await discardedSummary(queue.vhost, cause, chooseCause));
+    } else if (cause || !summary.hidden || messages.some((it) => deathsOf(it).length)) {
       patch(summary, await deadLetterSummary(path, cause, chooseCause));
-      summary.hidden = !summary.hasChildNodes();
     }
+    summary.hidden = !summary.hasChildNodes();
     fill(output, [
+      undecided !== undefined && h('p', { class: 'note warning' }, t('discarded.undecided', { n: undecided })),
       selectableList(source, messages, filter),
       bar(more && button(t('list.next'), next), aside(t('messages.harmless'))),
     ]);
   }
 
-  text.oninput = fromStart;
+  text.oninput = rule.oninput = fromStart;
   look().catch((error) => fill(output, h('p', { class: 'error' }, sayError(error))));
   return [
-    h('div', { class: 'message-search' }, form([text, order, from], t('messages.look'), look)),
+    h('div', { class: 'message-search' }, form([text, queue.holds_discards && rule, order, from], t('messages.look'), look)),
     summary,
     output,
-    queue.type !== 'stream' && consumeForm(source),
+    queue.type !== 'stream' && !queue.holds_discards && consumeForm(source),
   ];
 }

@@ -14,7 +14,7 @@ const GROUPS_SHOWN = 8;
 /**
  * Returns one button for each cause, the most frequent first. Pressing the chosen button again clears the choice.
  * @param {string} path of the queue
- * @param {Cause | undefined} chosen
+ * @param {MessageCause | undefined} chosen
  * @param {(cause?: Cause) => unknown} choose
  */
 export async function deadLetterSummary(path, chosen, choose) {
@@ -22,9 +22,9 @@ export async function deadLetterSummary(path, chosen, choose) {
   const { messages, more } = await request('POST', `${path}/peek`, { count: COUNTED, truncate: 1 });
   /** @type {Map<string, Cause & {count: number}>} */
   const groups = new Map();
-  const keyOf = (/** @type {Cause} */ cause) => JSON.stringify([cause.reason, cause.died_in]);
+  const keyOf = (/** @type {MessageCause} */ cause) => JSON.stringify([cause.reason, cause.died_in]);
   // The chosen cause keeps its button when its last message is gone, so that the choice can be cleared.
-  if (chosen) groups.set(keyOf(chosen), { ...chosen, count: 0 });
+  if (chosen) groups.set(keyOf(chosen), { reason: chosen.reason, died_in: chosen.died_in, count: 0 });
   for (const [death] of messages.map(deathsOf).filter((it) => it.length)) {
     const cause = { reason: sayValue(death.reason), died_in: String(death.queue) };
     groups.set(keyOf(cause), { ...cause, count: (groups.get(keyOf(cause))?.count ?? 0) + 1 });

@@ -8,6 +8,7 @@ import {
   sayTime,
   sayTimeAndAge,
   sayValue,
+  shortened,
   spellDuration,
   t,
   yesOrNo,
@@ -52,6 +53,13 @@ function hexDump(bytes) {
 export function deathsOf(message) {
   const deaths = message.properties.headers?.['x-death'];
   return Array.isArray(deaths) ? deaths.filter((it) => typeof it?.queue === 'string') : [];
+}
+
+/** @param {Discard} discard */
+export function sayDiscard({ reason, kind, source, user }) {
+  const values = { reason: reason.replaceAll('_', ' '), source: shortened(source, 64) };
+  const text = t(kind === 'queue' ? 'discarded.queue' : 'discarded.exchange', values);
+  return user ? `${text} ${t('discarded.by', { user: shortened(user, 32) })}` : text;
 }
 
 /** @type {Column<Table>[]} */
@@ -111,6 +119,7 @@ export function messageDetails(message, actions = '') {
           .join(', '),
       ),
       ' ',
+      message.discard && [badge(sayDiscard(message.discard), 'warning'), ' '],
       deaths.length > 0 &&
         badge(t('message.died', { reason: sayValue(deaths[0].reason), queue: String(deaths[0].queue) }), 'warning'),
       h('code', {}, binary ? t('message.binary') : firstLine(message.payload)),

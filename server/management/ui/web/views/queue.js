@@ -162,12 +162,17 @@ export default async function () {
   const heldColumns = queue.message_groups ? [...HELD_COLUMNS, textColumn('held.group', 'group')] : HELD_COLUMNS;
   const heldList = () => pagedList({ path: () => `${path}/unacked`, columns: heldColumns, empty: 'held.none' });
   const leave = () => goTo(addressOf('queues'));
+  const isRoutable = !queue.holds_discards;
   const sections = tabs([
     queue.may_read && ['messages', 'messages', () => messageBrowser(queue, path)],
     ['held', 'unacked', () => [h('p', { class: 'faint' }, t('held.about')), heldList()]],
     ['clients', 'clients', () => live(explained('consumer_details,publishers,positions'), clients)],
-    ['bindings', 'bindings', () => bindingList(`${path}/bindings`, queue.may_write && { vhost, destination: name })],
-    queue.may_send && ['publish', 'publish', () => routeTester({ vhost, exchange: '', key: name })],
+    isRoutable && [
+      'bindings',
+      'bindings',
+      () => bindingList(`${path}/bindings`, queue.may_write && { vhost, destination: name }),
+    ],
+    isRoutable && queue.may_send && ['publish', 'publish', () => routeTester({ vhost, exchange: '', key: name })],
     [
       'settings',
       'settings',
@@ -195,6 +200,7 @@ export default async function () {
       queue.may_configure &&
         !isStream &&
         !queue.exclusive &&
+        isRoutable &&
         live(overview, (/** @type {Queue} */ it) => pauseButton(path, it)),
       queue.may_read && !isStream && button(t('queue.purge'), () => purge(path), { class: 'danger' }),
     ),
@@ -202,7 +208,7 @@ export default async function () {
     // The charts are beside or below the tabs, so that the messages are visible without scrolling.
     h(
       'div',
-      { class: 'with-side', 'data-manual': isStream && 'streams' },
+      { class: 'with-side', 'data-manual': isStream ? 'streams' : !isRoutable && 'discarded-messages' },
       h('div', {}, sections),
       h('div', {}, flowChart(path, isStream ? 'messages' : 'waiting')),
     ),
