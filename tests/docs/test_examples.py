@@ -22,6 +22,7 @@ TUTORIALS = {
     "docs/consumer-patterns.md": 3,
     "docs/content-routing.md": 3,
     "docs/dead-letters.md": 5,
+    "docs/discarded-messages.md": 6,
     "docs/event-exchange.md": 2,
     "docs/exchanges.md": 2,
     "docs/queues-and-policies.md": 3,
