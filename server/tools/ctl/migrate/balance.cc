@@ -38,9 +38,8 @@ void Balance::observe(const std::optional<QueueReading>& queue,
                                                 now.has_stricter_limits ? &missing : &dropped);
   take(now.purged - seen.purged, &missing);
   // A restart keeps the stored messages, but not the counts of those that had left before it.
-  std::int64_t* const before_restart = had_readers ? &consumed : &dropped;
   const bool has_lost_counts = has_restarted && is_same_queue && now.store_id != 0;
-  take(queued - now.held, has_lost_counts ? before_restart : &missing);
+  take(queued - now.held, has_lost_counts ? &consumed : &missing);
   seen = now;
   if (!forwarded) return;
   // A message can leave the queue before its shovel has counted it.

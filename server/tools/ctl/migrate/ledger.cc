@@ -134,7 +134,8 @@ std::vector<std::string> Ledger::losses() const {
     if (balance.missing == 0) continue;
     all.push_back(fmt::format(
         "Leveret cannot account for {} of the {}. Look for a purge, a deletion, a lower limit or a "
-        "restart in its log. To accept the loss, run: leveretctl clear_global_parameter {}",
+        "restart in its log. If they were consumed before that, or to accept the loss, run: "
+        "leveretctl clear_global_parameter {}",
         count_of(balance.missing, "message"), id.shown(), new_.name_for(id)));
   }
   return all;

@@ -32,8 +32,11 @@ std::vector<std::string> Mover::waits() const {
   if (clients_.count() > 0) all.push_back(clients_.describe());
   for (const auto& [id, shovel] : shovels_) {
     if (shovel.finds_queue_full()) {
+      const bool was_interrupted =
+          ledger_.all().contains(id) && ledger_.all().at(id).was_interrupted;
       all.push_back(fmt::format(
-          "The {} would exceed its length limit in Leveret. Consume from it there.", id.shown()));
+          "The {} would exceed its length limit in Leveret{}. Consume from it there.", id.shown(),
+          was_interrupted ? ", where an interruption may have left duplicates" : ""));
     } else if (!shovel.reason.empty()) {
       all.push_back(
           fmt::format("The shovel of {} is {}: {}", id.shown(), shovel.state, shovel.reason));
@@ -123,8 +126,13 @@ void Mover::close_balances() {
     if (balance->was_interrupted)
       note(fmt::format("The move of the {} was interrupted, so it may have duplicates.", shown));
     const QueueFacts& queue = job.settings();
-    balance->reconcile(job.ready, queue.limit("delivery-limit") && !queue.sets("message-ttl") &&
-                                      !queue.sets("dead-letter-exchange"));
+    const bool drops_returns = queue.limit("delivery-limit") && !queue.sets("dead-letter-exchange");
+    if (balance->was_interrupted && drops_returns) {
+      note(fmt::format(
+          "If a message of the {} was under way at its last attempt, RabbitMQ has dropped it.",
+          shown));
+    }
+    balance->reconcile(job.ready, drops_returns && !queue.sets("message-ttl"));
     const auto expiry = job.copy->limit("expires");
     if (expiry && balance->queued > 0 && !job.has_new_consumer()) {
       note(fmt::format("The {} expires with its messages unless a client uses it every {} s.",
