@@ -110,6 +110,8 @@ DefinitionSet Definitions::read_old(Findings* findings) const {
       continue;
     }
     if (object.section == Section::kQueues && QueueFacts(object.row).is_temporary()) continue;
+    // RabbitMQ keeps this parameter after its last limit is cleared, and Leveret does not.
+    if (component == "vhost-limits" && object.row.table("value").empty()) continue;
     // An export is not a snapshot, so it can have a new binding and lack its queue.
     if (std::ranges::all_of(object.needs(), is_wanted)) wanted.emplace(id, std::move(object));
   }
