@@ -178,7 +178,13 @@ def test_a_broker_without_statistics_and_with_a_node_down_is_read_and_nothing_is
         server.api = brokers.old
         threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
         try:
-            brokers.start(url=f"http://guest:guest@127.0.0.1:{server.server_port}")
+            url = f"http://guest:guest@127.0.0.1:{server.server_port}"
+            # Another connection of the same user does not prove that an address is right.
+            brokers.channel(brokers.old)
+            brokers.new("PUT", "cluster-name", {"name": "new"})
+            wrong = "amqp://{}:{}".format(*brokers.new.daemon.address)
+            assert "not the same broker" in brokers.run("--amqp-url", wrong, url=url, code=64)
+            brokers.start(url=url)
             brokers.await_output("definitions are imported")
         finally:
             brokers.kill_commands()

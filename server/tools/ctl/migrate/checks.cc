@@ -15,7 +15,6 @@
 #include "config/rabbitmq/enabled_plugins.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/interaction.h"
-#include "server/tools/ctl/migrate/delivery_limits.h"
 
 namespace leveret::ctl::migration {
 namespace {
@@ -102,7 +101,6 @@ class Inspection {
     }
     check_clients();
     check_plugins();
-    check_what_leveret_has();
     check_disk();
     check_amqp_address();
     return fmt::format("To move: {} in {}, and about {} in {}.", count_of(queued_, "message"),
@@ -283,23 +281,6 @@ class Inspection {
     if (others.empty()) return;
     findings_.notes.push_back(fmt::format(
         "These plugins and their settings are not carried over: {}.", fmt::join(others, ", ")));
-  }
-
-  void check_what_leveret_has() {
-    for (const std::string kind : {"policies", "operator-policies"}) {
-      std::set<QueueName> known;
-      for (const JsonFields& row : old_.list(kind))
-        known.insert({row.text("vhost"), row.text("name")});
-      for (const JsonFields& row : new_.list(kind)) {
-        const QueueName policy{row.text("vhost"), row.text("name")};
-        if (!old_.includes(row) || known.contains(policy) ||
-            policy.name.starts_with(kDeliveryLimitPolicy))
-          continue;
-        findings_.notes.push_back(fmt::format(
-            "Only Leveret has the {}. Check that it drops no messages of the imported queues.",
-            policy.shown(kind == "policies" ? "policy" : "operator policy")));
-      }
-    }
   }
 
   void check_disk() {

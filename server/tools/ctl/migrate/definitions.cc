@@ -6,7 +6,8 @@
 #include <functional>
 #include <utility>
 
-#include "protocol/base/words.h"
+#include "protocol/base/url.h"
+#include "server/tools/ctl/migrate/delivery_limits.h"
 
 namespace leveret::ctl::migration {
 namespace {
@@ -213,10 +214,15 @@ std::string Definitions::preview(Findings* findings) {
   for (const Definition* object : plan.removals) {
     if (allows(guard, Change::kRemoval, *object)) note(removal_note_for(*object));
   }
-  for (const auto& [id, user] : states.in_new) {
-    if (user.section == Section::kUsers && !states.in_old.contains(id) &&
-        !states.baseline.objects.contains(id))
-      note(fmt::format("Leveret keeps its {}, which RabbitMQ does not have.", user.shown()));
+  for (const auto& [id, object] : states.in_new) {
+    if (states.in_old.contains(id) || states.baseline.objects.contains(id)) continue;
+    if (object.section == Section::kUsers)
+      note(fmt::format("Leveret keeps its {}, which RabbitMQ does not have.", object.shown()));
+    if (object.is_policy() && !object.row.text("name").starts_with(kDeliveryLimitPolicy))
+      note(fmt::format(
+          "Only Leveret has the {}. Check that it drops no messages of the imported queues.",
+          QueueName{object.vhost(), object.row.text("name")}.shown(
+              object.section == Section::kPolicies ? "policy" : "operator policy")));
   }
   for (std::string& text : take_notes()) findings->notes.push_back(std::move(text));
   return fmt::format("Definitions: {} new, {} changed, {} already in Leveret.",

@@ -166,8 +166,9 @@ void Mover::stop_shovels() {
 // Leveret may run on another host or in a container, where the address means another broker. If it
 // meant Leveret itself, a shovel would feed its own source.
 void Mover::test_connection(const QueueName& queue) {
+  const auto earlier = old_.connection_addresses();
   const std::string name = new_.start_test_shovel(queue);
-  connection_works_ = old_.await_connection("Shovel " + name);
+  connection_works_ = old_.await_connection("Shovel " + name, earlier);
   std::string reason = "the address leads to another broker";
   for (const ShovelStatus& shovel : new_.shovels()) {
     if (shovel.name != name) continue;

@@ -176,17 +176,29 @@ Rows OldBroker::clients() const {
   return rows;
 }
 
-bool OldBroker::await_connection(const std::string& name) const {
+std::set<std::string> OldBroker::connection_addresses() const {
+  std::set<std::string> all;
+  for (const JsonFields& row : list("connections?disable_stats=true&columns=name"))
+    all.insert(row.text_or("name"));
+  return all;
+}
+
+bool OldBroker::await_connection(const std::string& name,
+                                 const std::set<std::string>& earlier) const {
+  const bool lacks_names = overview_.flag("disable_stats");
+  for (const auto& [vhost, client] : connections_) {
+    if (lacks_names && client.peer_cluster_name() != overview_.text_or("cluster_name"))
+      return false;
+  }
   // RabbitMQ's statistics follow within its collect_statistics_interval, by default 5 s.
   const auto until =
       std::chrono::steady_clock::now() + std::min(settings_.timeout, std::chrono::seconds(60));
   const auto is_it = [&](const JsonFields& row) {
-    // Without statistics the list has no names, and the user is all there is to compare.
-    return overview_.flag("disable_stats") ? row.text_or("user") == amqp_.user
-                                           : name_of_connection(row) == name;
+    return lacks_names ? row.text_or("user") == amqp_.user && !earlier.contains(row.text_or("name"))
+                       : name_of_connection(row) == name;
   };
   for (std::chrono::milliseconds pause(20);; pause = std::min(2 * pause, decltype(pause)(500))) {
-    const Rows rows = list("connections?columns=vhost,user,client_properties");
+    const Rows rows = list("connections?columns=name,vhost,user,client_properties");
     if (std::any_of(rows.begin(), rows.end(), is_it)) return true;
     if (std::chrono::steady_clock::now() >= until) return false;
     std::this_thread::sleep_for(pause);

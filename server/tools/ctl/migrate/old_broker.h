@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -51,8 +52,11 @@ class OldBroker {
   // The connections that are not the migration's, as the statistics have them.
   Rows clients() const;
   // Waits until the management API lists an AMQP connection of this name, and so proves that the
-  // connection leads to the same broker. False: it did not appear.
-  bool await_connection(const std::string& name) const;
+  // connection leads to the same broker. False: it did not appear. Without statistics the list
+  // lacks these names, and any connection of the user counts that is not among `earlier`.
+  bool await_connection(const std::string& name, const std::set<std::string>& earlier = {}) const;
+  // The addresses by which the management API knows the open connections.
+  std::set<std::string> connection_addresses() const;
   // The name of this object's AMQP connections.
   const std::string& connection_name() const { return connection_name_; }
 
