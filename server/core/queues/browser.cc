@@ -201,11 +201,11 @@ std::size_t put_into_queue(Loops& loops, const QueueId& queue,
   return taken;
 }
 
-QueueRoom room_of_queue(Loops& loops, const QueueId& queue) {
+SpareCapacity spare_capacity_of(Loops& loops, const QueueId& queue) {
   const auto left = [](std::optional<std::int64_t> limit, std::uint64_t used) {
     return limit.value_or(INT64_MAX) - static_cast<std::int64_t>(used);
   };
-  QueueRoom room;
+  SpareCapacity room;
   with_queue(loops.at(queue.loop), queue, [&](QueueHost& host, const auto& done) {
     const queue::QueueCounts depth = host.counts();
     const config::QueueSettings& settings = host.settings();

@@ -66,7 +66,7 @@ std::size_t put_into_queue(Loops& loops, const QueueId& queue,
                            std::vector<std::size_t>* duplicates = nullptr);
 
 // What a queue can take before it reaches a length limit.
-struct QueueRoom {
+struct SpareCapacity {
   std::string name;
   std::uint64_t consumers = 0;
   // These two are negative if the queue exceeds its limit.
@@ -75,7 +75,7 @@ struct QueueRoom {
   bool has_zero_ttl = false;  // A message expires unless a consumer takes it at once.
 };
 // Threads and failures as above.
-QueueRoom room_of_queue(Loops& loops, const QueueId& queue);
+SpareCapacity spare_capacity_of(Loops& loops, const QueueId& queue);
 
 // How many messages a stream would lose at once with these settings. Threads and failures as above.
 std::uint64_t stream_would_drop(Loops& loops, const QueueId& stream,

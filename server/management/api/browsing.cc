@@ -103,7 +103,7 @@ PeekResult peek_stream(const Call& call, QueueBrowser browser, const StreamState
 
 HttpResponse peek_messages(Call& call) {
   const JsonFields& json = call.body();
-  refuse_other_keys(json, {"count", "position", "backwards", "filter", "encoding", "truncate"});
+  refuse_extra_keys(json, {"count", "position", "backwards", "filter", "encoding", "truncate"});
   const PayloadFormat format(json);
   const bool backwards = json.flag("backwards");
   const QueueRows rows = readable_queue(call);
@@ -165,7 +165,7 @@ class Relocation {
       : call_(call),
         source_(readable_queue(call).front().listed.id),
         browser_(call.node.loops, source_) {
-    refuse_other_keys(json_, {"destination", "count", "filter", "dry_run", "first_death", "route"});
+    refuse_extra_keys(json_, {"destination", "count", "filter", "dry_run", "first_death", "route"});
     if (verb_ != "remove" && !call.may(call["vhost"], config::Access::kWrite, "exchange", ""))
       throw ApiError::not_authorised();
     if (verb_ != "copy" && readable_queue(call).front().state.stream)
@@ -396,7 +396,7 @@ HttpResponse relocate_messages(Call& call) {
 
 }  // namespace
 
-void refuse_other_keys(const JsonFields& json, std::initializer_list<std::string_view> known) {
+void refuse_extra_keys(const JsonFields& json, std::initializer_list<std::string_view> known) {
   for (const auto& [key, value] : json.all()) {
     if (!has_word(known, key))
       throw std::invalid_argument(

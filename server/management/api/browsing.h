@@ -13,7 +13,7 @@ namespace leveret::server {
 
 // Throws std::invalid_argument for an unknown key. A mistyped dry_run or filter must not be taken
 // for a request to move everything.
-void refuse_other_keys(const JsonFields& json, std::initializer_list<std::string_view> known);
+void refuse_extra_keys(const JsonFields& json, std::initializer_list<std::string_view> known);
 
 // Whether the user has the permissions to read the messages of this queue.
 bool may_browse(Call& call, const ListedQueue& queue);

@@ -73,7 +73,7 @@ class DiscardedSummary {
 };
 
 HttpResponse summarize_discarded(Call& call) {
-  refuse_other_keys(call.body(), {"count", "filter"});
+  refuse_extra_keys(call.body(), {"count", "filter"});
   const MessageFilter filter(call.body().object("filter"));
   const std::uint64_t most = call.body().count_or("count", UINT64_MAX);
   const std::optional<ListedQueue> kept = listed_discarded_queue(call, call["vhost"]);

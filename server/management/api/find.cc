@@ -62,7 +62,7 @@ const char* state_of_queued(const ListedQueue& queue) {
 class FindStep {
  public:
   explicit FindStep(Call& call) : call_(call) {
-    refuse_other_keys(json_, {"rule", "cursor", "count", "encoding", "truncate"});
+    refuse_extra_keys(json_, {"rule", "cursor", "count", "encoding", "truncate"});
     if (count_max_ == 0) throw std::invalid_argument("count must be above 0");
   }
 

@@ -133,7 +133,7 @@ Restoration::Target& Restoration::target(const QueueId& id) {
   Target& to = targets_[id];
   if (std::exchange(to.is_current, true) || !to.problem.empty()) return to;
   try {
-    to.room = room_of_queue(call_.node.loops, id);
+    to.room = spare_capacity_of(call_.node.loops, id);
   } catch (const std::runtime_error& error) {
     to.problem = error.what();
   }
@@ -153,7 +153,7 @@ void Restoration::reserve_room(Copy* copy) {
     if (!copy->problem.empty()) return;
   }
   for (const QueueId& id : copy->queues) {
-    QueueRoom& room = targets_[id].room;
+    SpareCapacity& room = targets_[id].room;
     --room.messages;
     room.body_bytes -= bytes;
   }
@@ -200,7 +200,7 @@ void Restoration::send_to(const QueueId& id, const std::vector<Copy*>& copies) {
 void Restoration::count(const Copy& copy) {
   if (copy.problem.empty()) {
     for (const QueueId& id : copy.queues) {
-      const QueueRoom& room = targets_[id].room;
+      const SpareCapacity& room = targets_[id].room;
       Tally& tally = tallies_[{"", room.name}];
       ++tally.messages;
       tally.consumers = room.consumers;

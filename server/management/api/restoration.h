@@ -45,7 +45,7 @@ class Restoration {
     std::string problem = {};    // if set, the original stays
   };
   struct Target {
-    QueueRoom room;
+    SpareCapacity room;
     bool is_current = false;  // `room` was read for this batch
     // Lasts for the request, so that a later message does not overtake a refused one.
     std::string problem;
