@@ -71,7 +71,7 @@ def find_stuck(ledger, ready, consumers):
 
 def find_loss(broker, ledger, check_counts):
     """For a queue that has been drained, together with its sink."""
-    if lost := ledger.lost():
+    if lost := (ledger.not_kept() if broker.has_kept_discards() else ledger.lost()):
         return f"lost: {len(lost)} confirmed messages of {ledger.name}, first {ledger.sent[lost[0]]}"
     missing = len(ledger.missing() & ledger.recent)
     if check_counts and missing and (counted := ledger.discard_count(broker)) < missing:

@@ -23,6 +23,7 @@ class Broker:
     def __init__(self, directory, settings, patience_s):
         self.patience_s = patience_s
         self.starts = 0
+        self.keeps_discards = "discarded" in settings
         self.auth_failures = []  # For each coming request to the auth service, whether it gets status 503.
         self.auth_has_failed = False
         self.connections = contextlib.ExitStack()
@@ -104,6 +105,10 @@ class Broker:
             else:
                 seen.add(problem)
                 changed = time.monotonic()
+
+    def has_kept_discards(self):
+        """Nothing is kept during an alarm."""
+        return self.keeps_discards and "memory alarm" not in self.daemon.output()
 
     def check_balance(self):
         status, answer = self.api.send("GET", "health/checks/balance")

@@ -20,7 +20,7 @@ class Ledger:
         self.repeatable = set()     # At-least-once delivery allows further copies of these.
         self.unordered = set()      # These may overtake others on their way to the queue.
         self.rejected = set()
-        self.arrived = set()        # Acknowledged by a consumer, or found in the sink.
+        self.arrived = set()        # Acknowledged by a consumer, found in the sink, or kept.
         self.purgeable, self.purged_count = set(), 0
         self.unacked = []           # Messages.
         self.delivery_counts = {}   # By id, the least count that the next delivery must have.
@@ -80,6 +80,14 @@ class Ledger:
             f"twice: {message} had already arrived, and is in {self.sink} with the reason {reason}"
         self.arrived.add(message.id)
 
+    def on_kept(self, body, reason):
+        message = identify(body, self.sent)
+        assert message.id in self.purgeable if reason == "purged" else reason in self.possible_discards(message), \
+            f"dropped: {self.name} had no cause to discard {message} as {reason}"
+        assert message.id not in self.arrived or message.id in self.repeatable, \
+            f"twice: {message} had already arrived, and was kept with the reason {reason}"
+        self.arrived.add(message.id)
+
     def on_purge(self, count):
         self.purgeable |= self.sent.keys() - {message.id for message in self.unacked}
         self.purged_count += count
@@ -107,16 +115,23 @@ class Ledger:
         }
         return [reason for reason, possible in causes.items() if possible]
 
-    def may_discard(self, message):
-        return "x-dead-letter-exchange" not in self.arguments and bool(self.possible_deaths(message))
+    def possible_discards(self, message):
+        deaths, exchange = self.possible_deaths(message), self.arguments.get("x-dead-letter-exchange")
+        if exchange is None:
+            return [death.replace("maxlen", "overflow") for death in deaths]
+        return ["unroutable"] if deaths and exchange.startswith("missing.") else []
 
     def missing(self):
         return self.confirmed - self.arrived
 
     def lost(self):
         """The missing messages that nothing explains."""
-        ids = {number for number in self.missing() if not self.may_discard(self.sent[number])}
+        ids = {number for number in self.missing() if not self.possible_discards(self.sent[number])}
         return sorted(ids - self.purgeable if len(ids & self.purgeable) <= self.purged_count else ids)
+
+    def not_kept(self):
+        """As lost(), for a broker that keeps what it discards."""
+        return sorted(self.missing())
 
     def discard_count(self, broker):
         return sum(broker.queue(self.name).get("discarded", {}).values())
@@ -128,9 +143,13 @@ class UnroutedLedger(Ledger):
     def __init__(self, has_alternate):
         super().__init__("unrouted", {"x-queue-type": "quorum"})
         self.has_alternate = has_alternate
+        self.unkept = set()  # These are filtered, returned or transient, so the broker need not keep them.
 
-    def may_discard(self, message):
-        return not self.has_alternate
+    def not_kept(self):
+        return [number for number in super().not_kept() if self.has_alternate or number not in self.unkept]
+
+    def possible_discards(self, message):
+        return [] if self.has_alternate else ["unroutable"]
 
     def discard_count(self, broker):
         return broker.api("GET", "overview").get("discarded", {}).get("unroutable", 0)

@@ -9,7 +9,7 @@ FEATURES = {
     "paging": 0.85, "restart": 0.7, "kill": 0.7, "policy": 0.6, "pause": 0.2, "move": 0.4, "purge": 0.2,
     "expiration": 0.3, "transient": 0.4, "alternate": 0.6, "resend": 0.8, "tx": 0.4, "stomp": 0.4, "mqtt": 0.4,
     "shovel": 0.2, "devices": 0.25, "auth-failures": 0.6, "qos0": 0.5, "topics": 0.15, "gathers": 0.2, "slips": 0.2,
-    "retries": 0.2, "balance": 1,
+    "retries": 0.2, "balance": 1, "discarded": 0.5,
 }
 ENTRY_TYPES = ("direct", "direct", "x-router", "x-routing-slip", "x-message-deduplication", "x-delayed-message")
 # How often a step occurs. A step that is named like a feature occurs only with that feature.
@@ -98,10 +98,17 @@ def make_plan(seed, without=()):
     rng = random.Random(seed)
     drawn = [name for name, share in FEATURES.items() if rng.random() < share]
     queues = {name: queue_arguments(rng, name) for name in rng.choice([["q0"], ["q0"], ["q0", "q1"]])}
+    for name, arguments in queues.items():
+        if "discarded" in drawn and "x-dead-letter-strategy" not in arguments and rng.random() < 0.6:
+            arguments.pop("x-dead-letter-exchange", None)
+            if rng.random() < 0.3:
+                arguments["x-dead-letter-exchange"] = "missing." + name
     plan = Plan([name for name in drawn if name not in without], queues, rng.choice(ENTRY_TYPES))
     # A low watermark makes the journal short.
     limits = {"paging_budget": rng.choice(["1MiB", "1MiB", "3MiB"]), "memory_watermark": rng.choice(["96MiB", "1GiB"])}
     plan.settings = {"durability": rng.choice(["fsync", "os"]), "limits": limits if "paging" in plan.features else {}}
+    if "discarded" in plan.features:
+        plan.settings["discarded"] = True
 
     weights = {action: weight for action, weight in STEP_WEIGHTS.items() if action in drawn or action not in FEATURES}
     actions = ["publish", "consume"]

@@ -17,6 +17,7 @@ from workflows import Retries, Slips
 
 # A workload has queues of its own. step(rng) does some work, and finish() does the rest and checks the result.
 WORKLOADS = {"devices": Devices, "topics": Topics, "gathers": Gathers, "slips": Slips, "retries": Retries}
+KEPT = "leveret.discarded"
 
 
 class Scenario:
@@ -25,6 +26,7 @@ class Scenario:
         self.position = "the set-up"
         self.queues = {name: Ledger(name, arguments) for name, arguments in plan.queues.items()}
         self.ledgers = self.queues | {"unrouted": UnroutedLedger("alternate" in plan.features)}
+        self.kept_queues = [KEPT] if "discarded" in plan.features else []
         self.consumers, self.upstream = [], []
         self.ids = itertools.count()
         self.entry_headers = functools.partial(topology.entry_headers, plan)
@@ -68,6 +70,8 @@ class Scenario:
             message = Message(next(self.ids), key, rng.randrange(size), customer, colour, rng.choice([0, 0, 1, 4]),
                               ttl_ms, persistent=rng.random() >= transient)
             batch.append(message)
+            if through in ("mqtt", "shovel") or self.plan.entry_type == "x-router" or not message.persistent:
+                self.ledgers["unrouted"].unkept.add(message.id)
             for target in self._targets(message):
                 target.on_sent(message)
                 if through == "shovel":
@@ -100,7 +104,9 @@ class Scenario:
         for message in messages:
             for target in self._targets(message):
                 target.unordered.add(message.id)
-                if not (self.entry_deduplicates and message.persistent):
+                # The exchange does not remember a message that has reached no queue.
+                is_unroutable = message.key == "unrouted" and "alternate" not in self.plan.features
+                if is_unroutable or not (self.entry_deduplicates and message.persistent):
                     target.repeatable.add(message.id)
         copies = [dataclasses.replace(message, persistent=True) for message in messages]
         confirmed = publishers.with_confirms(self.broker, "entry", copies, self.entry_headers)
@@ -235,6 +241,8 @@ class Scenario:
         sinks = self.broker.amqp()
         for ledger in self.ledgers.values():
             sinks.consume(ledger.sink, tag=ledger.name)
+        for name in self.kept_queues:
+            sinks.consume(name, tag=name)
         self.broker.wait_until_resolved(lambda: self._drain_some(sinks))
         sinks.close()
         for ledger in self.queues.values():
@@ -250,10 +258,14 @@ class Scenario:
                     consumer.settle(0, "ack")
                 consumer.sync()
         left = {name: count for name in self.upstream if (count := self.broker.messages_in(name))}
-        names = [*self.queues, *(ledger.sink for ledger in self.ledgers.values())]
+        names = [*self.queues, *self.kept_queues, *(ledger.sink for ledger in self.ledgers.values())]
         left |= {name: count for name in names if (count := sinks.ready(name))}
         for delivery in take_deliveries(sinks):
-            self.ledgers[delivery.consumer_tag].on_found_in_sink(delivery.body, delivery.properties["headers"])
+            headers = delivery.properties["headers"]
+            if delivery.consumer_tag != KEPT:
+                self.ledgers[delivery.consumer_tag].on_found_in_sink(delivery.body, headers)
+            elif ledger := self.ledgers.get(headers.get("x-discard-queue", headers["x-discard-routing-key"])):
+                ledger.on_kept(delivery.body, headers["x-discard-reason"])
             sinks.ack(delivery.delivery_tag)
         if left:
             return f"stuck: these queues do not become empty: {left}"

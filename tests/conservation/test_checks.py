@@ -62,6 +62,16 @@ def test_a_disturbance_is_found(tmp_path, monkeypatch, problem, how, arguments):
             Disturbed(broker, Plan(["balance"], {"q0": arguments}, steps=steps)).run()
 
 
+def test_a_purge_that_keeps_nothing_is_found(tmp_path, monkeypatch):
+    monkeypatch.setenv("LEVERET_MANAGEMENT_PORT", "0")
+    monkeypatch.setenv("LEVERET_METRICS_PORT", "0")
+    steps = [Step("publish", seed=1, options={"count": 30, "size": 100, "through": "amqp"}),
+             Step("policy", options={"definition": {"expected-discards": "purged"}}), Step("purge")]
+    with closing(Broker(tmp_path, {"loops": 1, "discarded": True}, patience_s=1)) as broker:
+        with pytest.raises(AssertionError, match="^lost:"):
+            Scenario(broker, Plan(["discarded"], {"q0": {}}, steps=steps)).run()
+
+
 def test_leaving_a_feature_out_keeps_the_other_steps():
     for seed in range(20):
         assert make_plan(seed, ["kill"]).steps == [step for step in make_plan(seed).steps if step.action != "kill"]

@@ -65,7 +65,7 @@ class Model {
         settle(queue, command.kind == 3, command.value);
         break;
       case 5:
-        purge(queue);
+        command.value % 2 == 0 ? purge(queue) : purge_in_steps(queue, command.value);
         break;
       case 6:
         rig_->remove(queue.id);
@@ -184,6 +184,39 @@ class Model {
     queue.core().purge(&effects);
     queue.execute(effects);
     std::erase_if(lists_[queue.id], [](const auto& item) { return !item.second.held; });
+  }
+
+  // The owner gets each ready message once and in order, apart from those of skipped pages.
+  void purge_in_steps(StoreRig::Queue& queue, unsigned bytes) {
+    MessageQueue& core = queue.core();
+    List& list = lists_[queue.id];
+    const std::uint64_t ready = core.counts().ready;
+    core.set_kept_reasons(config::DiscardReasons().set());
+    MessageQueue::Purge steps{DiscardReason::kPurged, MessageSeq(core.last_seq())};
+    publish({queue.id}, 0);
+    Effects skipped;
+    core.purge_pages(&steps, std::uint64_t{10} * bytes, &skipped);
+    queue.execute(skipped);
+    std::uint64_t seen = steps.count;
+    std::uint64_t previous = 0;
+    for (bool is_finished = false; !is_finished; rig_->settle_down()) {
+      Effects effects;
+      is_finished = core.purge_some(&steps, bytes, &effects) == MessageQueue::PurgeState::kFinished;
+      for (const Effect& effect : effects) {
+        if (effect.kind != Effect::Kind::kDiscard) continue;
+        RC_ASSERT(effect.seq.value > previous);
+        previous = effect.seq.value;
+        RC_ASSERT(std::string(effect.message->body()) == list.at(previous).body);
+        ++seen;
+      }
+      queue.execute(effects);
+    }
+    RC_ASSERT(seen == ready);
+    RC_ASSERT(steps.count == ready);
+    RC_ASSERT(core.check_balance().empty());
+    std::erase_if(list, [&steps](const auto& item) {
+      return !item.second.held && item.first <= steps.last.value;
+    });
   }
 
   // Every turn was written, and synced before a power cut: the disk has exactly the lists.
