@@ -331,29 +331,38 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
   return std::nullopt;
 }
 
-Submitted IncomingPublish::enqueue(RoutedPublish& publish, const Routed& routed,
-                                   std::uint64_t seq) {
+[[gnu::always_inline]] inline Published IncomingPublish::give_to_queues(RoutedPublish& publish,
+                                                                        const Routed& routed,
+                                                                        std::uint64_t seq) {
   queue::MessageRef& message = publish.message;
   const std::vector<QueueId>* queues = publish.queues;
-  const bool is_routed = !queues->empty() || publish.replied;
-  queue::MessageRef returned;
-  if (!is_routed && publish.mandatory) {
-    returned = publish.gather ? request_as_sent(*publish.gather, *message) : message;
-  } else if (!is_routed && !routed.too_costly && discard_unroutable(*message, routed)) {
-    if (const auto published = keep_unroutable(publish, routed, seq)) return {*published, false};
-  }
   routed.update_slip(&message);
   routed.remember(message);
   if (publish.gather != nullptr) [[unlikely]]
     gathers_of(connection_.loop()).open(std::move(publish.gather), queues->size());
   std::vector<QueueId> with_ledger;
   // A deduplicating exchange would take the ledger for a queue that has accepted the message.
-  if (publish.ledger != nullptr && (is_routed || !publish.claims)) [[unlikely]] {
+  if (publish.ledger != nullptr && (!queues->empty() || publish.replied || !publish.claims))
+      [[unlikely]] {
     with_ledger = *queues;
     with_ledger.push_back(*publish.ledger);
     queues = &with_ledger;
   }
-  return {hand_out(message, *queues, seq, publish.claims), is_routed, std::move(returned)};
+  return hand_out(message, *queues, seq, publish.claims);
+}
+
+Submitted IncomingPublish::enqueue(RoutedPublish& publish, const Routed& routed,
+                                   std::uint64_t seq) {
+  const queue::MessageRef& message = publish.message;
+  const std::vector<QueueId>* queues = publish.queues;
+  const bool is_routed = !queues->empty() || publish.replied;
+  queue::MessageRef returned;
+  if (!is_routed && publish.mandatory) {
+    returned = publish.gather ? request_as_sent(*publish.gather, *message) : message;
+  } else if (!is_routed && !routed.too_costly && discard_unroutable(*message, routed)) {
+    return {keep_unroutable(publish, routed, seq), false};
+  }
+  return {give_to_queues(publish, routed, seq), is_routed, std::move(returned)};
 }
 
 const std::vector<QueueId>& IncomingPublish::find_queues(queue::MessageRef* message,
@@ -437,21 +446,22 @@ bool IncomingPublish::discard_unroutable(const queue::Message& message,
   return is_kept_at(connection_.loop(), *client.vhost(), exchange, {DiscardReason::kUnroutable});
 }
 
-std::optional<Published> IncomingPublish::keep_unroutable(const RoutedPublish& publish,
-                                                          const Routed& routed, std::uint64_t seq) {
+Published IncomingPublish::keep_unroutable(RoutedPublish& publish, const Routed& routed,
+                                           std::uint64_t seq) {
   const VhostView& vhost = *connection_.client().vhost();
+  const queue::MessageRef sent =
+      publish.gather ? request_as_sent(*publish.gather, *publish.message) : publish.message;
+  Published published = give_to_queues(publish, routed, seq);
   DiscardKeeper& keeper = *queues_of(connection_.loop()).keeper();
-  const DiscardLabel label{DiscardReason::kUnroutable};
-  if (publish.gather || publish.ledger != nullptr || publish.claims || !routed.histories.empty()) {
-    keeper.add(
-        vhost.name, label,
-        publish.gather ? request_as_sent(*publish.gather, *publish.message) : publish.message);
-    return std::nullopt;
-  }
-  const queue::MessageRef copy = keeper.copy_for_publisher(vhost, label, *publish.message);
-  if (!copy) return std::nullopt;
+  const queue::MessageRef copy =
+      keeper.copy_for_publisher(vhost, {DiscardReason::kUnroutable}, *sent);
+  const std::optional<QueueId> target = vhost.routes->tables().discarded_queue;
+  if (!copy || !target) return published;
   // As in any queue, only the confirm of a persistent message waits for the disk.
-  return hand_out(copy, {*vhost.routes->tables().discarded_queue}, copy->persistent() ? seq : 0);
+  const Published kept = hand_out(copy, {*target}, copy->persistent() ? seq : 0);
+  published.outcomes += kept.outcomes;
+  published.bytes_under_way += kept.bytes_under_way;
+  return published;
 }
 
 IncomingPublish::RouteAgain IncomingPublish::route_again() const {

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -158,10 +157,10 @@ class IncomingPublish {
                                const std::vector<QueueId>& queues) const;
   // Returns true if the message is to be kept.
   bool discard_unroutable(const queue::Message& message, const Routed& routed) const;
-  // Returns the result of the publish, unless enqueue() has more to do.
-  [[gnu::noinline]] std::optional<Published> keep_unroutable(const RoutedPublish& publish,
-                                                             const Routed& routed,
-                                                             std::uint64_t seq);
+  // The end of enqueue(). The second function also publishes the copy that is kept.
+  Published give_to_queues(RoutedPublish& publish, const Routed& routed, std::uint64_t seq);
+  [[gnu::noinline]] Published keep_unroutable(RoutedPublish& publish, const Routed& routed,
+                                              std::uint64_t seq);
   ErrorResult authorize();
   ErrorResult authorize_default_exchange();
   ErrorResult read_gather(std::string_view raw, protocol::BasicProperties* properties);

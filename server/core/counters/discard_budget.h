@@ -10,12 +10,13 @@ namespace leveret::server {
 struct DiscardBudget {
   // `headroom`: the free bytes above the limit of the disk alarm, which may be negative.
   void note_disk(std::int64_t headroom, std::uint64_t journal_file_bytes) {
-    // The journal takes its space a file at a time, and ahead of its need.
     const auto file = static_cast<std::int64_t>(journal_file_bytes);
+    // The store may still have to copy a full journal to pages, before it can delete those files.
+    const std::int64_t spare = headroom - 8 * file - (std::int64_t{16} << 20);
     // A kept message is written twice: to the journal, and to a page.
-    disk_allowance = (headroom - 2 * file) / 2;
+    disk_allowance = spare / 2;
     // Old messages begin to go before new ones are refused.
-    disk_shortage = 3 * file - headroom;
+    disk_shortage = 2 * file - spare;
     disk_headroom = headroom;
   }
 

@@ -81,6 +81,8 @@ void QueueDrains::skip_pages(QueueHost& host, queue::MessageQueue::Purge* purge,
 void QueueDrains::proceed() {
   loop_.assert_home();
   has_work_ = false;
+  // A shutdown or a change of leader must not wait for a long purge.
+  if (loop_.loops().stopping()) return;
   std::size_t left = drains_.size();
   for (; left > 0 && !keeper_.is_congested(); --left) {
     Drain& drain = drains_.front();

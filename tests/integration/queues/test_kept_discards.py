@@ -89,15 +89,19 @@ def test_each_kind_of_discard_is_kept_with_its_cause(api, channel):
     assert sum(api("GET", "overview")["discarded"].values()) == counted(api, "kept") == 10
 
 
-def test_a_confirmed_unroutable_message_survives_a_kill_unchanged(api, channel, open_channel):
-    send(channel, "amq.direct", "key", "body", expiration="0", headers={"own": 1, "x-discard-queue": "forged"})
-    assert api("GET", "overview")["queue_totals"]["messages"] == 0
+@pytest.mark.parametrize("exchange", ["amq.direct", "once"])
+def test_a_confirmed_unroutable_message_survives_a_kill_unchanged(api, channel, open_channel, exchange):
+    channel.exchange("once", "x-message-deduplication", arguments={"x-cache-size": 9})
+    channel.bind_exchange("amq.direct", "once")
+    own = {"x-deduplication-header": 1}
+    send(channel, exchange, "key", "body", expiration="0", headers=own | {"x-discard-queue": "forged"})
     api.kill_and_start()
+    assert api("GET", "overview")["queue_totals"]["messages"] == 0
     message = open_channel().get(KEPT)
     assert (message.body, message.properties["expiration"]) == (b"body", "0")
     assert message.properties["headers"].pop("x-discard-time")
-    assert message.properties["headers"] == {"own": 1, "x-discard-reason": "unroutable",
-                                             "x-discard-exchange": "amq.direct", "x-discard-routing-key": "key"}
+    assert message.properties["headers"] == own | {"x-discard-reason": "unroutable",
+                                                   "x-discard-exchange": exchange, "x-discard-routing-key": "key"}
 
 
 def test_lost_dead_letters_and_delayed_messages_are_kept_once(api, channel, open_channel):

@@ -18,7 +18,8 @@ QueueFacts::QueueFacts(JsonFields row)
     : row_(std::move(row)), id_{row_.text("vhost"), row_.name("name")} {}
 
 bool QueueFacts::is_temporary() const {
-  return is_exclusive() || row_.flag("auto_delete") || id_.name.starts_with("amq.");
+  return is_exclusive() || row_.flag("auto_delete") || row_.flag("holds_discards") ||
+         id_.name.starts_with("amq.");
 }
 
 bool QueueFacts::is_down() const {
