@@ -201,6 +201,23 @@ pageTest('purge and delete name the queue and the number, and Enter says no', as
   assert.equal((await it.api('GET', 'queues')).length, 2);
 });
 
+pageTest(
+  'a purge keeps its messages unless the user declines',
+  async (it) => {
+    const shop = await openShop(it);
+    for (const name of ['orders.eu', 'orders.us']) {
+      await send(shop, '', name, numbered(2));
+      await it.visit(...queue(name, 'settings'));
+      await it.press('Purge');
+      if (name === 'orders.us') await it.page.getByLabel('Keep them in leveret.discarded').uncheck();
+      await it.press('Delete 2 messages');
+      await it.sees(`Purged ${name}.`);
+      assert.equal(await it.depth('leveret.discarded'), 2);
+    }
+  },
+  { discarded: true },
+);
+
 pageTest('a user is added in one step, and is offered only what the role allows', async (it) => {
   await send(await openShop(it), '', 'orders.eu', ['one']);
   await it.visit('users');

@@ -1,9 +1,11 @@
 """With the section `discarded`, the broker keeps discarded messages in a queue that only administrators can use."""
 import contextlib
+import subprocess
 
 import pytest
 import stomp_wire
 from amqp_wire import settled
+from daemon import binary
 from management import Api, eventually
 from shovel_tools import put_shovel
 
@@ -137,7 +139,8 @@ def test_intended_drops_are_not_kept(api, channel):
     channel.queue("q", durable=True, arguments={"x-message-deduplication": True})
     send(channel, "", "q", "purged", "duplicate", headers={"x-deduplication-header": "a"})
     assert api.send("DELETE", "queues/%2F/q/contents?keep=flase")[0] == 400
-    api("DELETE", "queues/%2F/q/contents?keep=false")
+    subprocess.run([binary().with_name("leveretctl"), "--data-dir", api.daemon.data, "purge_queue", "q", "--no-keep"],
+                   capture_output=True, check=True)
     api("DELETE", "policies/%2F/p")
     send(channel, "", "nowhere", "kept")
     assert list(take_kept(channel, 1)) == ["kept"]
