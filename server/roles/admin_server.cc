@@ -26,6 +26,16 @@ std::string ping_problem(const replication::Status& status) {
          ": the source does not answer. Check its address and the secret";
 }
 
+bool has_lost_majority(const replication::Status& status) {
+  int voters = 0;
+  int empty = 0;
+  for (const replication::PeerStatus& peer : status.peers) {
+    voters += peer.votes ? 1 : 0;
+    empty += peer.votes && peer.has_lost_data ? 1 : 0;
+  }
+  return status.role != "joining" && empty > 0 && voters - empty <= voters / 2;
+}
+
 // A node that is not a member has no leader to wait for.
 std::optional<HttpResponse> refuse_as_outsider(const replication::Status& status) {
   if (status.serving || (status.role != "joining" && status.role != "removed")) return std::nullopt;
@@ -132,6 +142,13 @@ HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {
 
 HttpResponse AdminServer::answer_of_broker(const HttpRequest& request) const {
   if (auto answer = callbacks_.ask_broker(Service::kLocal, request)) return std::move(*answer);
+  if (has_lost_majority(callbacks_.status())) {
+    return error_response(
+        {503, "no_broker",
+         "too many nodes have returned with an empty data directory, so the cluster has no "
+         "majority. Mount their volumes again. If the data is lost, stop this node, run `leveret "
+         "cluster recover --from-this-node`, start it, and add the others"});
+  }
   return error_response(
       {503, "no_broker",
        "this is a warm standby, or a node that knows of no leader; see `leveret cluster status`"});

@@ -43,6 +43,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
               .reloads = cluster_reload_,
               .answer_node = std::bind_front(&ClusterReload::answer_node, &cluster_reload_)}) {
   node_.set_digests(configuration_.summary().digests);
+  node_.set_disk_limit(Alarms::disk_limit_of(settings_.limits));
   loops_.set_node_name(settings_.cluster->node);
 }
 
@@ -249,7 +250,9 @@ void ClusterProcess::accept(Service service, std::unique_ptr<Transport> transpor
 
 void ClusterProcess::accept_configuration(const config::Configuration& fresh) {
   configuration_.accept(fresh);
-  loops_.env().post([this, summary = configuration_.summary()] {
+  const std::uint64_t disk_limit = Alarms::disk_limit_of(fresh.settings.limits);
+  loops_.env().post([this, disk_limit, summary = configuration_.summary()] {
+    node_.set_disk_limit(disk_limit);
     node_.set_digests(summary.digests);
     node_.set_preferred(summary.preferred);
   });

@@ -4,7 +4,7 @@ import os
 import shutil
 
 import pytest
-from nodes import connect, eventually, publish, read
+from nodes import await_same_files, connect, eventually, publish, read
 
 from bulk import BulkConnection, Publish  # isort: skip
 from disks import NotPossible, Tmpfs
@@ -14,7 +14,7 @@ from disks import NotPossible, Tmpfs
 def on_small_disks(unstarted):
     disks = []
     try:
-        for node, size in zip(unstarted.nodes, (200, 200, 150), strict=True):
+        for node, size in zip(unstarted.nodes, (200, 150, 150), strict=True):
             disks.append(Tmpfs(node.directory, f"size={size}m"))
             node.data = disks[-1].data
         yield unstarted.configure("limits: {paging_budget: 4MiB, disk_free_limit: 20MB}").start()
@@ -26,7 +26,7 @@ def on_small_disks(unstarted):
             disk.close()
 
 
-def test_publishers_are_blocked_before_any_node_is_full_and_go_on_when_there_is_room(on_small_disks):
+def test_publishers_are_blocked_before_a_majority_is_full_and_go_on_when_there_is_room(on_small_disks):
     node = on_small_disks.nodes[0]
     node.run("cluster", "handover", node.name, code=None)
     publish(on_small_disks.settle().leader(), "q", [])
@@ -59,11 +59,17 @@ def test_the_alarm_names_the_node_whose_disk_is_full(on_small_disks):
     for full in (follower, leader):
         name, filler = f"rabbit@{full.name}", full.data / "filler"
         fill_up_to(filler, 25_000_000)
-        leader.wait_log(f"MB free on node {full.name}, limit 20 MB")
+        leader.wait_log(f"MB free on node {full.name}, limit 20 MB" if full is leader else f"alarm on node {full.name}")
         assert other.ctl("check_alarms", code=69).splitlines()[1:] == [f"Free disk space alarm on node {name}"]
         assert [(it["name"], it["trouble"]) for it in other.api("alarms")] == [(name, "disk")]
         assert [row["name"] for row in other.api("nodes") if row["disk_free_alarm"]] == [name]
         assert [it["node"] for it in json.loads(other.ctl("cluster_status", "--formatter", "json"))["alarms"]] == [name]
+        if full is follower:
+            fill_up_to(filler, 500_000)
+            follower.wait_log("too full to follow")
+            publish(leader, "q", range(20), size=200_000)
+            assert name in other.ctl("check_alarms", code=69)
         filler.unlink()
         eventually(lambda: not other.api("alarms"))
     assert f"free on node {other.name}" not in leader.output()
+    await_same_files(*on_small_disks.nodes)

@@ -2,11 +2,15 @@
 import base64
 import shutil
 
-from nodes import SECRET, await_same_files, await_service, connect, eventually, publish, read
+from nodes import SECRET, await_same_files, await_service, connect, eventually, free_ports, publish, read
 
 
 def roles(node):
     return {row["name"]: row["role"] for row in node.status()["nodes"]}
+
+
+def advice(node, trouble):
+    return " ".join(it["text"] for it in node.api("attention") if it["trouble"] == trouble)
 
 
 def test_every_node_shows_the_cluster(cluster):
@@ -100,15 +104,36 @@ def test_a_node_that_has_lost_its_disk_is_refused_until_it_is_added_anew(cluster
     wiped.start()
     leader.wait_log(f"node {wiped.name} has come back without its data")
     assert wiped.status()["role"] == "joining" and not wiped.files()
+    eventually(lambda: f"leveretctl cluster remove {wiped.name} --yes" in advice(leader, "peer_empty"))
     assert "is a member already" in leader.run("cluster", "add", wiped.name, code=65)
     eventually(lambda: "no majority" in leader.run("cluster", "remove", other.name, code=65))
     assert "could not survive another failure" in leader.run("cluster", "remove", wiped.name, code=65)
     other.run("cluster", "remove", wiped.name, "--yes")
+    eventually(lambda: f"leveretctl cluster add {wiped.name}" in advice(leader, "peer_waiting"))
     other.run("cluster", "add", wiped.name)
     cluster.settle()
     leader.kill()
     await_service([wiped])
     assert read(wiped, "q") == list(range(100))
+
+
+def test_one_node_and_then_all_nodes_move_to_other_addresses(cluster):
+    def addresses_are_stored():
+        wanted = [node.peer_address for node in cluster.nodes]
+        return all([row["address"] for row in node.status().get("nodes", [])] == wanted for node in cluster.nodes)
+
+    publish(cluster.leader(), "q", range(10))
+    for moving in (cluster.followers()[:1], cluster.nodes):
+        for node in moving:
+            node.peer_address = f"{node.host}:{free_ports(node.host, 1)[0]}"
+            node.kill()
+        cluster.configure(nodes=moving)
+        for node in moving:
+            node.start()
+        eventually(addresses_are_stored, "the new addresses")
+    for node in cluster.settle().nodes:
+        await_service([node])
+    assert read(cluster.followers()[0], "q") == list(range(10))
 
 
 def test_nodes_are_restarted_in_turn_and_no_acknowledged_message_comes_again(cluster):
@@ -152,12 +177,15 @@ def test_a_last_node_recovers_as_a_new_cluster_that_former_members_cannot_distur
     publish(survivor, "q", [100])
     lost[0].start()
     survivor.wait_log("has the data of another cluster of this name")
+    assert lost[0].process.wait(90) == 1 and "`leveret cluster recover` has replaced" in lost[0].output()
+    assert lost[0].files() and lost[0].peer_address in advice(survivor, "peer_foreign")
     for node in lost:
         node.kill()
         shutil.rmtree(node.data)
         node.start().wait_log("it waits for")
         survivor.run("cluster", "add", node.name)
     await_same_files(*cluster.nodes)
+    eventually(lambda: not advice(survivor, "peer_foreign"))
     survivor.kill()
     await_service(lost)
     assert read(lost[0], "q") == list(range(101))

@@ -39,7 +39,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   check_as_each<ListRequest, Listing, BlockRequest, Block, Pull, Pulled, StoredCheckpoint,
                 cluster::StatusHeartbeat, cluster::RaftMessage, cluster::Members,
-                cluster::HardState, leveret::server::TunnelRequest>(input);
+                cluster::HardState, cluster::AddressProbe, leveret::server::TunnelRequest>(input);
   if (const auto manifest = Manifest::parse(input)) {
     LEVERET_ASSERT(Manifest::parse(manifest->bytes()).value().bytes() == manifest->bytes());
     for (const std::string& name : manifest->names()) LEVERET_ASSERT(name.find('/') == name.npos);

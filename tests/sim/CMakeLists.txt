@@ -30,6 +30,7 @@ target_sources(test_sim PRIVATE key_simulation.cc)
 if(LEVERET_CLUSTER)
   simulation(test_cluster_sim Simulation.OfAClusterLosesNothing
              cluster/brokers.cc cluster/catch_up_test.cc cluster/cluster_test.cc cluster/election_test.cc
-             cluster/machine.cc cluster/restore_test.cc cluster/tampering.cc cluster/world.cc)
+             cluster/machine.cc cluster/maintenance_test.cc cluster/restore_test.cc
+             cluster/tampering.cc cluster/world.cc)
   target_link_libraries(test_cluster_sim PRIVATE leveret_cluster)
 endif()

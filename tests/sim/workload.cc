@@ -219,7 +219,8 @@ void Workload::drain() {
   trace("drain");
   life_.settle_down();
   for (int round = 0; round < 10000; ++round) {
-    if (plan_.selects) clock_.advance(300);
+    // Dead letters that have waited for disk space are retried by a timer.
+    if (plan_.selects || round >= 100) clock_.advance(300);
     for (const QueuePlan& queue : plan_.queues) {
       Clients& clients = *life_.clients(queue.name);
       life_.turn(queue.loop, [&] {

@@ -13,6 +13,7 @@ using Stage = replication::SnapshotFetch::Stage;
 
 void CatchUp::tick(const std::vector<std::string>& sources, std::size_t others) {
   if (is_installing_) return;
+  if (sources.empty()) lacked_space_ = false;
   if (fetch_ && !has_word(sources, fetch_->source()) && !is_worth_waiting()) abandon();
   if (!fetch_ && !sources.empty() && env_.clock.now_ms() >= next_attempt_at_) {
     fetch_.emplace(env_, sources[attempts_++ % sources.size()], tolerance(others),
@@ -60,10 +61,11 @@ void CatchUp::advance() {
   switch (fetch_->stage()) {
     case Stage::kListed:
       if (!callbacks_.is_acceptable(fetch_->checkpoint())) return abandon();
-      server::log_of(config::LogArea::kCluster)
-          .info("comparing files with {}, and fetching those that differ", fetch_->source());
-      replica_.set_paused(true);
-      return fetch_->begin();
+      return begin();
+    case Stage::kNeedsRoom:
+      return make_room();
+    case Stage::kNoRoom:
+      return wait_for_space();
     case Stage::kComplete:
       // The snapshot is checked again, because a checkpoint may have compacted the log during the
       // fetch.
@@ -85,6 +87,33 @@ void CatchUp::advance() {
   }
 }
 
+void CatchUp::begin() {
+  using enum replication::SnapshotFetch::SpaceCheck;
+  if (!lacked_space_) {
+    server::log_of(config::LogArea::kCluster)
+        .info("comparing files with {}, and fetching those that differ", fetch_->source());
+  }
+  replica_.set_paused(true);
+  fetch_->begin(lacked_space_ || replica_.is_full() ? kInAdvance : kEachBlock);
+}
+
+void CatchUp::make_room() {
+  if (!replica_.is_incomplete() && !callbacks_.may_discard()) return wait_for_space();
+  if (!replica_.give_up_files()) return;
+  server::log_of(config::LogArea::kCluster)
+      .info(
+          "the disk has no room for both the old and the new files, so the old ones are deleted "
+          "now");
+  fetch_->discard_old_files();
+}
+
+void CatchUp::wait_for_space() {
+  constexpr MonotonicMs kRetryMs = 2000;
+  lacked_space_ = true;
+  abandon();
+  next_attempt_at_ = env_.clock.now_ms() + kRetryMs;
+}
+
 void CatchUp::abandon() {
   constexpr MonotonicMs kPauseMs = 100;
   fetch_.reset();
@@ -100,6 +129,7 @@ void CatchUp::install() {
               fetch_->bytes_fetched());
     if (!repairs_.empty()) end_repair(fetch_->staging().replaces(repairs_));
     is_installing_ = false;
+    lacked_space_ = false;
     attempts_ = 0;
     torn_sources_ = 0;
     refusals_.clear();

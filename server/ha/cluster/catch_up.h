@@ -23,6 +23,8 @@ class CatchUp {
   struct Callbacks {
     std::function<bool(const replication::Checkpoint&)> is_acceptable;
     std::function<void()> installed;
+    // Whether the old files may be deleted before the snapshot is complete.
+    std::function<bool()> may_discard = [] { return false; };
   };
 
   // Records damaged files in `hard_state`, and stores it after each such change.
@@ -40,6 +42,8 @@ class CatchUp {
   void give_up_repair() { end_repair(/*repaired=*/false); }
 
   bool is_active() const { return fetch_.has_value(); }
+  // True if a snapshot is needed, and does not fit on the disk.
+  bool lacks_space() const { return lacked_space_ && (!fetch_ || fetch_->bytes_fetched() == 0); }
   // The log index of the snapshot that is being fetched. Empty until a source has listed its files.
   std::optional<std::uint64_t> snapshot_index() const;
 
@@ -47,6 +51,9 @@ class CatchUp {
   bool is_worth_waiting() const;
   replication::Tolerance tolerance(std::size_t others) const;
   void advance();
+  void begin();
+  void make_room();
+  void wait_for_space();
   void abandon();
   void install();
   void end_repair(bool repaired);
@@ -58,6 +65,7 @@ class CatchUp {
   const Callbacks callbacks_;
   std::optional<replication::SnapshotFetch> fetch_;
   bool is_installing_ = false;
+  bool lacked_space_ = false;
   std::string repairs_;  // the damaged file, as it was known when the fetch began
   std::size_t attempts_ = 0;
   std::map<std::string, int> refusals_;  // how often each source has refused because of damage

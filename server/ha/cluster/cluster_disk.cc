@@ -130,7 +130,7 @@ DiskResult<Disk::Space> ClusterDisk::space_without(std::uint64_t kept, std::uint
 }
 
 DiskResult<Disk::Space> ClusterDisk::space() {
-  return space_without(4 * sizes_.checkpoint, free_bytes_);
+  return space_without(sizes_.broker_reserve(), free_bytes_);
 }
 
 // No node can refuse a change that is in the log, so a full disk must be detected beforehand. The

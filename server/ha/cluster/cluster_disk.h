@@ -60,7 +60,7 @@ class ClusterDisk final : public Disk {
   DiskFailure remove(const std::string& name) override;
   DiskFailure sync_directory() override;
   DiskResult<std::vector<std::string>> list() override;
-  // The local free space minus a reserve for the log, but no more than any other voter has.
+  // The local free space minus a reserve for the log, but no more than a majority has.
   DiskResult<Space> space() override;
   // This keeps the store from filling files with zeros in advance, which would all be replicated.
   bool copies_on_write() override { return true; }

@@ -1,12 +1,14 @@
 #include "server/ha/cluster/file_repair.h"
 
+#include <algorithm>
+
 namespace leveret::cluster {
 
 FileRepair::FileRepair(NodeContext& node, std::function<void()> installed)
     : node_(node),
-      catch_up_(
-          node.env, node.replica, node.hard_state,
-          {[this](const auto& snapshot) { return is_acceptable(snapshot); }, std::move(installed)}),
+      catch_up_(node.env, node.replica, node.hard_state,
+                {[this](const auto& snapshot) { return is_acceptable(snapshot); },
+                 std::move(installed), [this] { return has_healthy_peer(); }}),
       audit_(node.env, node.replica, [this] { return witnesses(); }),
       repairable_at_(node.now()) {}
 
@@ -31,7 +33,10 @@ bool FileRepair::needs_snapshot() const {
   const bool is_behind_leaders_log = leader != nullptr &&
                                      leader->status.base.index > log.base().index &&
                                      !log.has(leader->status.base);
-  return !node_.replica.exists() || is_behind_leaders_log || node_.has_bad_files() ||
+  // The cluster's files may have shrunk, while the entries that lead there do not fit on the disk.
+  const bool is_stuck = leader != nullptr && node_.replica.is_full() &&
+                        leader->status.applied > node_.replica.applied().log_id.index;
+  return !node_.replica.exists() || is_behind_leaders_log || is_stuck || node_.has_bad_files() ||
          catch_up_.snapshot_index().has_value();
 }
 
@@ -43,8 +48,9 @@ std::vector<std::string> FileRepair::snapshot_sources() const {
     if (heard.cluster_id == 0 || heard.files_differ || member == nullptr ||
         heard.members.find(node_.hard_state.id) == nullptr)
       continue;
-    // Followers are asked first, because the leader is busy with clients.
-    addresses.insert(heard.is_leader ? addresses.end() : addresses.begin(), member->address);
+    // Followers are asked first, because the leader is busy with clients. A full one has old files.
+    addresses.insert(heard.is_leader || heard.is_full ? addresses.end() : addresses.begin(),
+                     node_.address_of(*member));
   }
   return addresses;
 }
@@ -56,8 +62,20 @@ bool FileRepair::is_acceptable(const replication::Checkpoint& snapshot) const {
   const replication::EntryLog& log = node_.replica.log();
   if (snapshot.cluster_id != node_.cluster_id() || snapshot.log_id.index < log.base().index)
     return false;
+  if (node_.replica.is_full() && snapshot.log_id.index > node_.replica.applied().log_id.index)
+    return true;
   // A node with valid files gains nothing from a snapshot that its own log reaches.
   return node_.has_bad_files() || !log.has(snapshot.log_id);
+}
+
+// Nodes that repair each other must not all delete their files.
+bool FileRepair::has_healthy_peer() const {
+  const std::vector<const Peer*> peers = node_.peers.all();
+  return std::any_of(peers.begin(), peers.end(), [this](const Peer* peer) {
+    const StatusHeartbeat& heard = peer->status;
+    return !heard.fetches_files && heard.damage.empty() &&
+           heard.applied >= node_.replica.log().base().index;
+  });
 }
 
 replication::Audit::Witnesses FileRepair::witnesses() const {
@@ -68,7 +86,7 @@ replication::Audit::Witnesses FileRepair::witnesses() const {
     const Peer* peer = node_.peers.find(member.id);
     if (member.votes && peer != nullptr && !peer->status.files_differ &&
         !peer->status.fetches_files)
-      found.addresses.push_back(member.address);
+      found.addresses.push_back(node_.address_of(member));
   }
   return found;
 }
@@ -79,7 +97,11 @@ void FileRepair::handle_missing_sources(bool has_sources, bool files_in_use) {
   const bool differs = !node_.replica.difference().empty();
   if (!differs || has_sources) repairable_at_ = node_.now();
   if (!node_.consensus) return;
-  if (node_.consensus->members().all.size() == 1) {
+  if (node_.replica.is_incomplete()) {
+    if (node_.now() - repairable_at_ < kWarnAfterMs) return;
+    node_.peers.warn_once(
+        "the files of this node are incomplete, so it waits for a node with valid files");
+  } else if (node_.consensus->members().all.size() == 1) {
     if (!node_.hard_state.damaged.empty()) catch_up_.give_up_repair();
     if (!differs || files_in_use) return;
     node_.peers.warn_once(

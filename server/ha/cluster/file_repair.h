@@ -34,6 +34,7 @@ class FileRepair {
   bool needs_snapshot() const;
   std::vector<std::string> snapshot_sources() const;
   bool is_acceptable(const replication::Checkpoint& snapshot) const;
+  bool has_healthy_peer() const;
   replication::Audit::Witnesses witnesses() const;
   void handle_missing_sources(bool has_sources, bool files_in_use);
 

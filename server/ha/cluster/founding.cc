@@ -61,7 +61,8 @@ void found_cluster(replication::Disk& disk, const Members& members,
 std::string recover_from(replication::Disk& disk,
                          const std::optional<config::ClusterSettings>& settings,
                          const std::function<std::uint64_t()>& random) {
-  if (!HardState::read(disk) || !replication::is_replica(disk))
+  const std::optional<HardState> former = HardState::read(disk);
+  if (!former || !replication::is_replica(disk))
     throw ReplicaError("does not belong to a cluster node");
   const replication::AppliedLog log = replication::apply_entire_log(disk);
   replication::end_replica(disk);
@@ -74,7 +75,11 @@ std::string recover_from(replication::Disk& disk,
   if (!log.difference.empty())
     report += "Warning: its files are damaged, and data may be missing: " + log.difference + ".\n";
   if (!settings) return report + "The directory is now that of a single broker.\n";
-  const HardState hard_state{random() | 1, settings->node};
+  HardState hard_state{random() | 1, settings->node};
+  hard_state.recoveries = former->recoveries;
+  const Members members = replication::decode<Members>(log.reached.members).value_or(Members());
+  if (const Member* survivor = members.find(former->id))
+    hard_state.recoveries.push_back({log.reached.cluster_id, *survivor});
   hard_state.write(disk);
   found_cluster(
       disk,
@@ -82,7 +87,8 @@ std::string recover_from(replication::Disk& disk,
       random);
   return report +
          "It is now the only member. Start it, start the others with empty data directories, "
-         "and\n`leveret cluster add` each.\n";
+         "and\n`leveret cluster add` each. Former members that reach it with their old data "
+         "stop.\n";
 }
 
 }  // namespace leveret::cluster

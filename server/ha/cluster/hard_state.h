@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "server/ha/cluster/members.h"
 #include "server/ha/replication/mirrored_file.h"
 #include "server/ha/replication/wire.h"
 
@@ -18,6 +19,7 @@ struct HardState {
   static void fields(auto& self, auto& visit) {
     visit(self.id, self.name, self.term, self.vote, self.damaged, self.beyond_repair);
     visit.added(self.has_diverged);
+    visit.added(self.is_superseded, self.recoveries);
   }
 
   // Both functions block, and throw replication::ReplicaError. read() returns nothing if the
@@ -39,6 +41,11 @@ struct HardState {
   std::vector<std::string> beyond_repair = {};
   // This node has committed other entries than the cluster, and refuses to start.
   bool has_diverged = false;
+  // A recovered cluster has replaced this node's cluster. `has_diverged` is set too, so that
+  // earlier releases also refuse to start.
+  bool is_superseded = false;
+  // The recoveries that have led to this node's cluster, oldest first.
+  std::vector<Recovery> recoveries = {};
 };
 
 }  // namespace leveret::cluster

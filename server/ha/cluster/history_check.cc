@@ -53,6 +53,29 @@ void HistoryCheck::detect_restore(const StatusHeartbeat& heard) {
   }
 }
 
+// A copy of a member's directory may have been recovered for a test. Such a cluster is not at a
+// member's address, so it is never asked. If it is, because the member has moved or was replaced,
+// the survivor that it names does not match.
+bool HistoryCheck::is_superseded_by(const StatusHeartbeat& heard) const {
+  if (!node_.consensus || !heard.is_answer) return false;
+  return std::any_of(heard.recoveries.begin(), heard.recoveries.end(), [this](const Recovery& it) {
+    const Member* survivor = node_.consensus->members().find(it.survivor.id);
+    return it.former_cluster_id == node_.cluster_id() && survivor != nullptr &&
+           survivor->id != node_.hard_state.id && node_.peers.find(survivor->id) == nullptr &&
+           node_.address_of(*survivor) == it.survivor.address;
+  });
+}
+
+void HistoryCheck::adopt_recoveries(const StatusHeartbeat& heard) {
+  HardState& state = node_.hard_state;
+  if (!node_.consensus || heard.cluster_id == 0 ||
+      heard.recoveries.size() <= state.recoveries.size())
+    return;
+  state.recoveries = heard.recoveries;
+  node_.replica.log().add_job([&disk = node_.env.disk, state] { state.write(disk); });
+  node_.replica.log().flush([] {});
+}
+
 std::vector<std::uint64_t> HistoryCheck::diverged_incarnations() const {
   std::vector<std::uint64_t> incarnations;
   incarnations.reserve(diverged_.size());

@@ -18,6 +18,15 @@ class HistoryCheck {
       "has committed other changes than the rest of the cluster, as happens after another node was "
       "restored from a snapshot. To keep this node's data, run `leveret cluster recover "
       "--from-this-node`. To keep the cluster's, empty this directory, and remove and add the node";
+  static constexpr const char* kSuperseded =
+      "belongs to a cluster that `leveret cluster recover` has replaced, so this node does not "
+      "serve. Its data is kept. To read it, run `leveret cluster recover --from-this-node` without "
+      "the section cluster. To rejoin, empty this directory, start the node, and run `leveretctl "
+      "cluster add` on the recovered cluster";
+  // Why a node with `has_diverged` does not run.
+  static const char* refusal(const HardState& state) {
+    return state.is_superseded ? kSuperseded : kDiverged;
+  }
 
   explicit HistoryCheck(NodeContext& node) : node_(node) {}
 
@@ -26,6 +35,11 @@ class HistoryCheck {
   bool is_outvoted_after(const StatusHeartbeat& heard);
   // If the sender knows that this node once had more entries, marks those as lost in the log.
   void detect_restore(const StatusHeartbeat& heard);
+  // True if the sender's cluster was recovered from this node's cluster, and replaces it.
+  bool is_superseded_by(const StatusHeartbeat& heard) const;
+  // Stores the recoveries that a node of this cluster reports, so that every member can stop the
+  // nodes of a former cluster.
+  void adopt_recoveries(const StatusHeartbeat& heard);
 
   bool has_diverged(std::uint64_t id) const { return diverged_.contains(id); }
   // For StatusHeartbeat::diverged.

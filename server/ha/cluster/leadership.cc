@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "queue/store/record.h"
+#include "server/ha/cluster/free_space.h"
 #include "server/ha/cluster/membership.h"
 
 namespace leveret::cluster {
@@ -107,7 +108,7 @@ void Leadership::tick() {
   share_free_space();
   report_lost_followers();
   watch_preferred_node();
-  if (!node_.consensus->state().changes_members && unproposed_.empty()) promote_learner(node_);
+  if (!node_.consensus->state().changes_members && unproposed_.empty()) update_members(node_);
 }
 
 void Leadership::limit_store_format(std::uint32_t own) {
@@ -121,19 +122,9 @@ void Leadership::limit_store_format(std::uint32_t own) {
   disk_->set_format_limit(least);
 }
 
-// As in RabbitMQ, one node that is short of disk space blocks all publishers.
 void Leadership::share_free_space() {
-  std::uint64_t least = UINT64_MAX;
-  for (const Member& member : node_.consensus->members().all) {
-    const Peer* peer = node_.peers.find(member.id);
-    if (peer == nullptr || !member.votes || peer->status.fetches_files) continue;
-    const StatusHeartbeat& heard = peer->status;
-    // The entries that the node had not applied yet take space twice: in its log and in its files.
-    const std::uint64_t pending =
-        2 * std::min(node_.replica.log().bytes_after(heard.applied), node_.env.sizes.window);
-    least = std::min(least, heard.free_bytes - std::min(heard.free_bytes, pending));
-  }
-  disk_->set_free_bytes(least);
+  disk_->set_free_bytes(free_bytes_of_majority(node_));
+  warn_about_full_followers(node_);
 }
 
 // A follower closes its clients 300 ms after two election timeouts of silence. The leader waits a

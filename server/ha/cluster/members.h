@@ -25,7 +25,8 @@ struct Member {
   bool votes = false;  // false for a learner
 };
 
-// The cluster's configuration in Raft's sense. Each log entry adds, removes or promotes one member.
+// The cluster's configuration in Raft's sense. Each log entry adds, removes, promotes or moves one
+// member.
 struct Members {
   static constexpr replication::Kind kKind = replication::Kind::kMembers;
   static void fields(auto& self, auto& visit) { visit(self.index, self.all); }
@@ -48,6 +49,15 @@ struct Members {
 
   std::uint64_t index = 0;  // the log entry that established this list
   std::vector<Member> all;
+};
+
+// Records that `leveret cluster recover` has made a new cluster from one member of another.
+struct Recovery {
+  static void fields(auto& self, auto& visit) { visit(self.former_cluster_id, self.survivor); }
+  bool operator==(const Recovery&) const = default;
+
+  std::uint64_t former_cluster_id = 0;
+  Member survivor;  // as the former cluster knew it
 };
 
 inline std::size_t majority_of(std::size_t voters) {

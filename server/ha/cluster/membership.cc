@@ -4,6 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "server/ha/cluster/free_space.h"
+#include "server/runtime/process/log_area.h"
+
 namespace leveret::cluster {
 namespace {
 
@@ -19,6 +22,7 @@ void propose_members(NodeContext& node, std::vector<Member> all) {
 bool is_up_to_date(const NodeContext& node, const Member& member) {
   const Peer* peer = node.peers.find(member.id);
   if (peer == nullptr || !peer->status.is_eligible) return false;
+  if (has_disk_alarm(node, peer->status) && !has_disk_alarm(node)) return false;
   const replication::EntryLog& log = node.replica.log();
   const std::uint64_t matched = node.consensus->matched(member.id);
   return matched >= log.base().index && log.bytes_after(matched) <= node.env.sizes.window;
@@ -26,12 +30,15 @@ bool is_up_to_date(const NodeContext& node, const Member& member) {
 
 const Member* find_successor(const NodeContext& node, const std::string& name) {
   const Consensus& consensus = *node.consensus;
+  const auto rank = [&](const Member& member) {
+    return std::pair(!has_disk_alarm(node, node.peers.last_of(member.id)->status),
+                     consensus.matched(member.id));
+  };
   const Member* best = nullptr;
   for (const Member& member : consensus.members().all) {
     if (!member.votes || !is_up_to_date(node, member)) continue;
     if (!name.empty() && member.name != name) continue;
-    if (best == nullptr || consensus.matched(member.id) > consensus.matched(best->id))
-      best = &member;
+    if (best == nullptr || rank(member) > rank(*best)) best = &member;
   }
   return best;
 }
@@ -81,11 +88,21 @@ std::string remove_member(NodeContext& node, const replication::Command& command
   return "";
 }
 
-void promote_learner(NodeContext& node) {
+void update_members(NodeContext& node) {
   std::vector<Member> all = node.consensus->members().all;
   for (Member& member : all) {
-    if (member.votes || !is_up_to_date(node, member)) continue;
-    member.votes = true;
+    const bool uses_own =
+        member.id == node.hard_state.id && (node.is_own_address_confirmed || all.size() == 1);
+    const std::string address = uses_own ? node.own_address() : node.address_of(member);
+    if (address != member.address) {
+      server::log_of(config::LogArea::kCluster)
+          .info("node {} has moved from {} to {}", member.name, member.address, address);
+      member.address = address;
+    } else if (!member.votes && is_up_to_date(node, member)) {
+      member.votes = true;
+    } else {
+      continue;
+    }
     propose_members(node, all);
     return;
   }

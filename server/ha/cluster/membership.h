@@ -10,10 +10,11 @@
 
 namespace leveret::cluster {
 
-// True if that other member is reachable, is eligible to lead, and has nearly all of the log.
+// True if that other member is reachable, is eligible to lead, and has nearly all of the log. It
+// must have no disk alarm, unless this node has one too.
 bool is_up_to_date(const NodeContext& node, const Member& member);
 // Returns the up-to-date voter with the longest log, or null if there is none. A `name` that is not
-// empty restricts the choice to that node.
+// empty restricts the choice to that node. Nodes without a disk alarm come first.
 const Member* find_successor(const NodeContext& node, const std::string& name);
 
 // The remaining functions propose at most one membership change. They require that the node may
@@ -22,7 +23,7 @@ const Member* find_successor(const NodeContext& node, const std::string& name);
 // These two return the reason for refusing the command, or an empty string.
 std::string add_member(NodeContext& node, const replication::Command& command);
 std::string remove_member(NodeContext& node, const replication::Command& command);
-// Makes a learner a voter, if one has caught up.
-void promote_learner(NodeContext& node);
+// Stores the new address of a member, or makes a learner that has caught up a voter.
+void update_members(NodeContext& node);
 
 }  // namespace leveret::cluster

@@ -86,6 +86,7 @@ struct StatusHeartbeat {
                 self.is_leaving, self.preferred, self.files_differ, self.applied_fingerprint,
                 self.diverged);
     visit.added(self.store_format);
+    visit.added(self.guards_space, self.is_full, self.recoveries, self.foreign);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -126,6 +127,22 @@ struct StatusHeartbeat {
 
   // The newest format of the store that the sender and its warm standbys read.
   std::uint32_t store_format = 1;
+
+  // The sender pauses when its disk is full. An earlier release fails instead.
+  bool guards_space = false;
+  bool is_full = false;              // it has paused, or has no room for the snapshot that it needs
+  std::vector<Recovery> recoveries;  // see HardState
+  std::vector<Member> foreign;       // see PeerTable::foreign()
+};
+
+// Asks whether the node with this id listens at the address to which the message was sent.
+struct AddressProbe {
+  static constexpr replication::Kind kKind = replication::Kind::kAddressProbe;
+  static void fields(auto& self, auto& visit) { visit(self.id, self.address, self.is_answer); }
+
+  std::uint64_t id = 0;
+  std::string address;
+  bool is_answer = false;
 };
 
 }  // namespace leveret::cluster

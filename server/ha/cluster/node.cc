@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "server/ha/cluster/founding.h"
+#include "server/ha/cluster/free_space.h"
 #include "server/ha/cluster/membership.h"
 #include "server/ha/cluster/status_report.h"
 #include "server/runtime/process/log_area.h"
@@ -20,9 +21,11 @@ Node::Node(const replication::Environment& env, config::ClusterSettings settings
       history_(context_),
       exchange_(context_, {[this](StatusHeartbeat* own) { describe_role(own); },
                            [this](const StatusHeartbeat& heard) { return accept_status(heard); },
-                           [this] { return standbys_.tracker().retain_after(); }}),
+                           [this] { return standbys_.tracker().retain_after(); },
+                           [this](const StatusHeartbeat& heard) { on_foreign_status(heard); }}),
       lease_(context_) {
   open_hard_state();
+  context_.replica.set_guards_space(true);
   const replication::EntryLog& log = context_.replica.log();
   if (log.lost()) {
     server::log_of(config::LogArea::kCluster)
@@ -48,7 +51,7 @@ void Node::open_hard_state() {
         "deleted. To make it a node, empty it; a former member must then be removed and added. To "
         "found a new cluster with a standby's data, first start it without the section cluster");
   }
-  if (stored && stored->has_diverged) throw ReplicaError(HistoryCheck::kDiverged);
+  if (stored && stored->has_diverged) throw ReplicaError(HistoryCheck::refusal(*stored));
   if (stored && stored->name == name) {
     context_.hard_state = *stored;
     return;
@@ -103,6 +106,7 @@ void Node::tick() {
     context_.replica.log().sync_durable_mark();
   }
   if (is_suspended_) return;
+  guard_space();
   if (context_.consensus) context_.consensus->tick();
   if (!context_.replica.exists() && !repair_.catch_up().is_active()) found_if_possible();
   repair_.tick(/*files_in_use=*/leadership_ || is_stopping_);
@@ -122,6 +126,8 @@ void Node::receive(const std::string& route, std::string_view message) {
     if (context_.consensus && !history_.has_diverged(sender)) context_.consensus->receive(*raft);
   } else if (auto heard = decode<StatusHeartbeat>(message)) {
     exchange_.receive(route, std::move(*heard));
+  } else if (auto probe = decode<AddressProbe>(message)) {
+    exchange_.receive(route, std::move(*probe));
   } else if (const auto pull = decode<replication::Pull>(message)) {
     standbys_.answer(route, *pull, reply);
   } else if (replication::SnapshotSource::is_request(message)) {
@@ -141,11 +147,19 @@ void Node::send_to(std::uint64_t id, const std::string& head, std::string_view t
   };
   // The list of members is not available while Consensus is being constructed, and it lacks a node
   // that was added while this one was away. The peer table covers both cases.
-  if (const Member* member = consensus() ? consensus()->members().find(id) : nullptr) {
-    send(member->address);
-  } else if (const Peer* peer = context_.peers.find(id)) {
-    send(peer->route);
+  const Member* member = consensus() ? consensus()->members().find(id) : nullptr;
+  const Peer* peer = context_.peers.last_of(id);
+  // The stored address is avoided while there is a sign that it is outdated. If these nodes run on
+  // copies of another cluster's directories, it leads to that cluster.
+  if (peer == nullptr) {
+    if (member != nullptr) send(context_.configured_address_of(*member));
+    return;
   }
+  // A full node refuses entries, and the engine would repeat them with every heartbeat.
+  if (!tail.empty() && peer->status.is_full && peer->status.damage.empty()) return;
+  const bool uses_route = member == nullptr || (peer->status.self.address != member->address &&
+                                                context_.peers.is_probing(*peer));
+  send(uses_route ? peer->route : context_.address_of(*member));
 }
 
 void Node::describe_role(StatusHeartbeat* own) const {
@@ -153,7 +167,8 @@ void Node::describe_role(StatusHeartbeat* own) const {
   own->is_eligible = is_eligible();
   own->is_serving = consensus() && leadership_ && leadership_->is_serving();
   own->is_leaving = is_stopping_;
-  own->fetches_files = catch_up.is_active() || !context_.replica.exists();
+  own->fetches_files = catch_up.is_active() || !replica().exists() || replica().is_incomplete();
+  own->is_full = is_full();
   own->needs_after =
       catch_up.snapshot_index().value_or(consensus() ? consensus()->state().commit : UINT64_MAX);
   own->diverged = history_.diverged_incarnations();
@@ -161,23 +176,56 @@ void Node::describe_role(StatusHeartbeat* own) const {
 }
 
 bool Node::accept_status(const StatusHeartbeat& heard) {
-  HardState& hard_state = context_.hard_state;
-  if (history_.is_outvoted_after(heard)) {
-    // This node may be the only one with some confirmed messages, so the operator has to choose.
-    hard_state.has_diverged = true;
-    stop([] {});
-    const replication::Environment& env = context_.env;
-    replication::EntryLog& log = context_.replica.log();
-    log.add_job([&env, hard_state] { hard_state.write(env.disk); });
-    log.flush([&env] { env.fail(std::string("the data directory ") + HistoryCheck::kDiverged); });
-  }
-  if (hard_state.has_diverged) return false;
+  // This node may be the only one with some confirmed messages, so the operator has to choose.
+  if (history_.is_outvoted_after(heard)) refuse_to_run();
+  if (context_.hard_state.has_diverged) return false;
+  history_.adopt_recoveries(heard);
   if (!repair_.catch_up().is_active()) history_.detect_restore(heard);
   if (leadership_ && consensus() && consensus()->is_leader()) {
     if (heard.term == leadership_->term()) lease_.note_echo(heard);
     lease_.extend();
   }
   return true;
+}
+
+void Node::on_foreign_status(const StatusHeartbeat& heard) {
+  if (!history_.is_superseded_by(heard)) return;
+  server::log_of(config::LogArea::kCluster)
+      .error("node {} at {} belongs to a cluster that was recovered from this one", heard.self.name,
+             heard.self.address);
+  context_.hard_state.is_superseded = true;
+  refuse_to_run();
+}
+
+void Node::refuse_to_run() {
+  HardState& hard_state = context_.hard_state;
+  hard_state.has_diverged = true;
+  stop([] {});
+  const replication::Environment& env = context_.env;
+  replication::EntryLog& log = context_.replica.log();
+  log.add_job([&env, hard_state] { hard_state.write(env.disk); });
+  log.flush([&env, why = HistoryCheck::refusal(hard_state)] {
+    env.fail(std::string("the data directory ") + why);
+  });
+}
+
+void Node::guard_space() {
+  // Just after a start, the node has not heard yet whether the others need it.
+  const bool knows_others =
+      context_.now() - started_at_ > 2 * context_.settings.election_timeout_ms;
+  if (consensus() && (knows_others || consensus()->is_leader()))
+    context_.replica.set_guards_space(may_pause_when_full(context_));
+  if (!is_full()) return;
+  context_.peers.warn_once(
+      "the disk of this node is too full to follow the cluster. Free disk space; the node then "
+      "catches up by itself");
+}
+
+bool Node::yields_for_space() const {
+  if (!has_disk_alarm(context_)) return false;
+  const Member* successor = find_successor(context_, "");
+  return successor != nullptr &&
+         !has_disk_alarm(context_, context_.peers.last_of(successor->id)->status);
 }
 
 void Node::on_damage(const std::string& file) {
@@ -190,7 +238,7 @@ void Node::on_damage(const std::string& file) {
 
 bool Node::is_healthy() const {
   return !is_stopping_ && !context_.has_bad_files() && !replica().log().lost() &&
-         !repair_.catch_up().is_active();
+         !repair_.catch_up().is_active() && !is_full();
 }
 
 bool Node::is_eligible() const {
@@ -202,7 +250,8 @@ void Node::on_change() {
   log_changes();
   const std::uint64_t term = consensus()->state().term;
   // Once a leader has applied an entry of its own term, it has applied all earlier commits.
-  if (consensus()->is_leader() && is_eligible() && replica().applied().log_id.term == term) {
+  if (consensus()->is_leader() && is_eligible() && replica().applied().log_id.term == term &&
+      !yields_for_space()) {
     if (checked_term_ == term) {
       begin_leadership();
     } else if (checking_term_ != term) {
@@ -265,7 +314,7 @@ void Node::tick_as_leader() {
   if (!leadership_) {
     // A replay is no reason to transfer. It began because this election has committed the last
     // entries of the log, and the successor has to apply those too.
-    if (successor != nullptr && (disk_hangs || !is_healthy()))
+    if (successor != nullptr && (disk_hangs || !is_healthy() || yields_for_space()))
       context_.consensus->transfer(successor->id);
   } else if (disk_hangs) {
     leadership_->hand_over("", "its disk hangs");
@@ -315,7 +364,7 @@ std::string Node::serving_address() const {
   const Peer* leader = context_.leader_peer();
   if (leader == nullptr || !leader->status.is_serving) return "";
   const Member* member = consensus()->members().find(leader->status.self.id);
-  return member == nullptr ? leader->status.self.address : member->address;
+  return member == nullptr ? leader->status.self.address : context_.address_of(*member);
 }
 
 }  // namespace leveret::cluster

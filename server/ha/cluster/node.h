@@ -55,6 +55,7 @@ class Node {
   // Tells the other nodes whether this node's broker accepts clients.
   void set_serving(bool serving);
   void set_preferred(std::string name) { context_.preferred = std::move(name); }
+  void set_disk_limit(std::uint64_t bytes) { context_.disk_limit = bytes; }
   void set_digests(std::vector<Digest> digests) { exchange_.set_digests(std::move(digests)); }
   // See Leadership::hand_over(). Does nothing if this node has not been elected.
   void hand_over(const std::string& name, const std::string& why);
@@ -83,6 +84,13 @@ class Node {
                bool is_urgent) const;
   void describe_role(StatusHeartbeat* own) const;
   bool accept_status(const StatusHeartbeat& heard);
+  void on_foreign_status(const StatusHeartbeat& heard);
+  // Stores that this node must not run again, and then reports a failure.
+  void refuse_to_run();
+  void guard_space();
+  bool is_full() const { return replica().is_full() || repair_.catch_up().lacks_space(); }
+  // True if this new leader would block the publishers, and its successor would not.
+  bool yields_for_space() const;
   void on_damage(const std::string& file);
   // True if the files and the log are valid, and the node is not stopping.
   bool is_healthy() const;
@@ -110,6 +118,7 @@ class Node {
   // check was last requested and last completed.
   std::uint64_t checking_term_ = 0;
   std::uint64_t checked_term_ = 0;
+  const MonotonicMs started_at_ = context_.now();
   MonotonicMs sync_mark_at_ = 0;
   // What log_changes() has last reported.
   std::pair<std::uint64_t, std::uint64_t> logged_leader_;  // term and id

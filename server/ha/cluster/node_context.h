@@ -26,6 +26,18 @@ struct NodeContext {
   // Returns 0 while this node belongs to no cluster.
   std::uint64_t cluster_id() const { return replica.applied().cluster_id; }
   std::string own_address() const { return settings.nodes.at(settings.node).text(); }
+  // Where that other member is reached. A new address is used before the log has it, because no
+  // entry can be committed after a majority has moved.
+  const std::string& address_of(const Member& member) const {
+    const Peer* peer = peers.last_of(member.id);
+    return peer != nullptr && peer->is_address_confirmed ? peer->status.self.address
+                                                         : member.address;
+  }
+  // The member's address in this node's configuration, or else the stored one.
+  std::string configured_address_of(const Member& member) const {
+    const auto at = settings.nodes.find(member.name);
+    return at == settings.nodes.end() ? member.address : at->second.text();
+  }
   // Returns null if this node is the leader, knows no leader, or does not hear it.
   const Peer* leader_peer() const {
     const Peer* peer = consensus ? peers.find(consensus->state().leader) : nullptr;
@@ -46,7 +58,9 @@ struct NodeContext {
   PeerTable peers;
   // Null before the node has joined a cluster, while it switches to a snapshot, and after stop().
   std::unique_ptr<Consensus> consensus;
-  std::string preferred;  // the current value of cluster.prefer
+  std::string preferred;                  // the current value of cluster.prefer
+  std::uint64_t disk_limit = 0;           // the current value of limits.disk_free_limit, in bytes
+  bool is_own_address_confirmed = false;  // another node has reached this one at own_address()
   bool has_data = false;  // the directory has data files, and the node has not joined a cluster
 };
 

@@ -27,9 +27,15 @@ bool PeerTable::note(const std::string& route, StatusHeartbeat status) {
   Peer& peer = peers_[status.self.id];
   const bool is_new = peer.status.incarnation != status.incarnation;
   const replication::LogId applied{status.applied_term, status.applied};
-  const replication::LogId reached =
-      applied.term == 0 ? peer.reached : std::max(peer.reached, applied);
-  peer = {std::move(status), route, clock_.now_ms(), reached};
+  if (applied.term != 0) peer.reached = std::max(peer.reached, applied);
+  if (peer.status.self.address != status.self.address) {
+    peer.address_since = clock_.now_ms();
+    peer.is_address_confirmed = false;
+  }
+  foreign_.erase(status.self.address);
+  peer.status = std::move(status);
+  peer.route = route;
+  peer.heard_at = peer.status_at = clock_.now_ms();
   return is_new;
 }
 
@@ -63,6 +69,36 @@ std::vector<const Peer*> PeerTable::all() const {
     if (!is_silent(peer)) heard.push_back(&peer);
   }
   return heard;
+}
+
+void PeerTable::confirm_address(const AddressProbe& answer) {
+  const auto at = peers_.find(answer.id);
+  if (at != peers_.end() && at->second.status.self.address == answer.address)
+    at->second.is_address_confirmed = true;
+}
+
+bool PeerTable::is_probing(const Peer& peer) const {
+  constexpr MonotonicMs kProbingMs = 3000;
+  return !peer.is_address_confirmed && clock_.now_ms() - peer.address_since < kProbingMs;
+}
+
+bool PeerTable::is_duplicate(const Member& sender) const {
+  const Peer* known = last_of(sender.id);
+  return known != nullptr && known->status.self.address != sender.address &&
+         !known->status.is_leaving && clock_.now_ms() - known->status_at <= silence_ms_;
+}
+
+void PeerTable::note_foreign(const Member& sender) {
+  foreign_[sender.address] = {sender, clock_.now_ms()};
+}
+
+std::vector<Member> PeerTable::foreign() const {
+  constexpr MonotonicMs kRememberedMs = 3'600'000;
+  std::vector<Member> recent;
+  for (const auto& [address, heard] : foreign_) {
+    if (clock_.now_ms() - heard.second < kRememberedMs) recent.push_back(heard.first);
+  }
+  return recent;
 }
 
 void PeerTable::warn_once(const std::string& text) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "protocol/base/clock.h"
@@ -21,6 +22,10 @@ struct Peer {
   MonotonicMs heard_at = 0;  // when the last message of any kind arrived
   // The highest entry that this peer has ever reported as applied.
   replication::LogId reached = {};
+  MonotonicMs status_at = 0;
+  // Since when the peer has reported `status.self.address`, and whether it has answered there.
+  MonotonicMs address_since = 0;
+  bool is_address_confirmed = false;
 };
 
 // The latest status heartbeat of each other node, whether it is a member or not. A node counts as
@@ -42,6 +47,19 @@ class PeerTable {
   const Peer* find_unjoined(std::string_view name) const;
   std::vector<const Peer*> all() const;
 
+  // Records the answer to a probe.
+  void confirm_address(const AddressProbe& answer);
+  // True if the peer has not answered at its address, but still may.
+  bool is_probing(const Peer& peer) const;
+  // True if a node with the same id still reports from another address. The sender then runs on a
+  // copy of that node's data directory, or has moved only a moment ago.
+  bool is_duplicate(const Member& sender) const;
+
+  // Records a node that has the data of another cluster of the same name.
+  void note_foreign(const Member& sender);
+  // Returns those of the last hour, unless they have returned without that data.
+  std::vector<Member> foreign() const;
+
   // Logs a warning, unless the same text was logged in the last minute.
   void warn_once(const std::string& text);
 
@@ -51,6 +69,7 @@ class PeerTable {
   const Clock& clock_;
   const MonotonicMs silence_ms_;
   std::map<std::uint64_t, Peer> peers_;
+  std::map<std::string, std::pair<Member, MonotonicMs>> foreign_;  // by address
   std::map<std::string, MonotonicMs> warnings_;
 };
 

@@ -27,6 +27,10 @@ StatusHeartbeat StatusExchange::own_status() const {
   own.preferred = node_.preferred;
   own.files_differ = !replica.difference().empty();
   own.damage = corrupt_file.empty() ? replica.difference() : corrupt_file + " is corrupt";
+  if (replica.is_incomplete() && corrupt_file.empty()) own.damage.clear();
+  own.guards_space = true;
+  own.recoveries = node_.hard_state.recoveries;
+  own.foreign = node_.peers.foreign();
   callbacks_.describe_role(&own);
   if (node_.consensus) {
     describe_consensus(&own);
@@ -74,7 +78,11 @@ void StatusExchange::send() {
   std::set<std::string> addresses;
   const auto add_others = [&](const Members& members) {
     for (const Member& member : members.all) {
-      if (member.name != own.self.name) addresses.insert(member.address);
+      if (member.name == own.self.name) continue;
+      addresses.insert(node_.address_of(member));
+      // If both nodes have moved, only the configuration says where the other one is.
+      if (node_.peers.find(member.id) == nullptr)
+        addresses.insert(node_.configured_address_of(member));
     }
   };
   add_others(own.members);
@@ -101,11 +109,16 @@ void StatusExchange::retain_log_for_peers(const StatusHeartbeat& own) {
 
 void StatusExchange::receive(const std::string& route, StatusHeartbeat heard) {
   const std::uint64_t sender = heard.self.id;
-  if (sender == node_.hard_state.id || !is_from_this_cluster(heard)) return;
+  if (sender == node_.hard_state.id || !is_from_this_cluster(route, heard)) return;
+  if (node_.peers.is_duplicate(heard.self)) {
+    return node_.peers.warn_once(
+        fmt::format("node {} at {} is ignored until that node is silent at its previous address",
+                    heard.self.name, heard.self.address));
+  }
   const Member* member = node_.consensus ? node_.consensus->members().find(sender) : nullptr;
   const bool is_member = member != nullptr;
   const bool is_non_member = node_.consensus && !is_member;
-  const std::string answer_to = is_member ? member->address : route;
+  const std::string answer_to = is_member ? node_.address_of(*member) : route;
   if (is_member) node_.env.heard(answer_to, route);
   warn_about(heard, is_non_member);
   if (!callbacks_.accept(heard)) return;
@@ -123,19 +136,49 @@ void StatusExchange::receive(const std::string& route, StatusHeartbeat heard) {
     if (!fetches_files) consensus->offer_log(sender);
     if (is_new_incarnation) consensus->probe(sender);
   }
-  if (!wants_answer) return;
-  StatusHeartbeat answer = own_status();
-  answer.is_answer = true;
-  node_.env.send_urgent(answer_to, replication::encode(answer));
+  probe_address(*node_.peers.last_of(sender));
+  if (wants_answer) answer(answer_to);
 }
 
-bool StatusExchange::is_from_this_cluster(const StatusHeartbeat& heard) {
+void StatusExchange::answer(const std::string& to) const {
+  StatusHeartbeat own = own_status();
+  own.is_answer = true;
+  node_.env.send_urgent(to, replication::encode(own));
+}
+
+// The address in a node's own configuration may be a typo, or valid only behind a NAT. So it
+// replaces the stored address only after the node has answered there.
+void StatusExchange::probe_address(const Peer& peer) const {
+  const Member& self = peer.status.self;
+  const auto differs_in = [&self](const Members& members) {
+    const Member* stored = members.find(self.id);
+    return stored != nullptr && stored->address != self.address;
+  };
+  // The probes go on until the peer has stored its address, because a leader waits for one.
+  if (differs_in(peer.status.members) ||
+      (node_.consensus && differs_in(node_.consensus->members())))
+    node_.env.send_urgent(self.address, replication::encode(AddressProbe{self.id, self.address}));
+}
+
+void StatusExchange::receive(const std::string& route, AddressProbe probe) {
+  if (probe.is_answer) return node_.peers.confirm_address(probe);
+  if (probe.id != node_.hard_state.id || probe.address != node_.own_address()) return;
+  node_.is_own_address_confirmed = true;
+  probe.is_answer = true;
+  node_.env.send_urgent(route, replication::encode(probe));
+}
+
+bool StatusExchange::is_from_this_cluster(const std::string& route, const StatusHeartbeat& heard) {
   if (heard.cluster != node_.settings.name) {
     node_.peers.warn_once(fmt::format("node {} at {} belongs to the cluster {}, and is ignored",
                                       heard.self.name, heard.self.address, heard.cluster));
     return false;
   }
   if (node_.cluster_id() != 0 && heard.cluster_id != 0 && heard.cluster_id != node_.cluster_id()) {
+    callbacks_.foreign(heard);
+    if (node_.hard_state.has_diverged) return false;
+    node_.peers.note_foreign(heard.self);
+    if (!heard.is_answer && !node_.hard_state.recoveries.empty()) answer(route);
     node_.peers.warn_once(
         fmt::format("node {} has the data of another cluster of this name, as after a recovery, "
                     "and is ignored. To add it, empty its data directory",

@@ -20,6 +20,8 @@ class StatusExchange {
     std::function<bool(const StatusHeartbeat&)> accept;
     // Returns the index after which warm standbys still need the log.
     std::function<std::uint64_t()> standbys_need_after;
+    // Sees each status from another cluster of the same name.
+    std::function<void(const StatusHeartbeat&)> foreign;
   };
 
   StatusExchange(NodeContext& node, Callbacks callbacks)
@@ -34,12 +36,15 @@ class StatusExchange {
   // Sends the status to all other nodes, and tells the replica how much log they still need.
   void send();
   void receive(const std::string& route, StatusHeartbeat heard);
+  void receive(const std::string& route, AddressProbe probe);
 
  private:
   void describe_consensus(StatusHeartbeat* own) const;
   std::vector<Lag> lags() const;
   void retain_log_for_peers(const StatusHeartbeat& own);
-  bool is_from_this_cluster(const StatusHeartbeat& heard);
+  void probe_address(const Peer& peer) const;
+  void answer(const std::string& to) const;
+  bool is_from_this_cluster(const std::string& route, const StatusHeartbeat& heard);
   void warn_about(const StatusHeartbeat& heard, bool is_non_member);
 
   NodeContext& node_;

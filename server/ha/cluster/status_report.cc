@@ -1,6 +1,11 @@
 #include "server/ha/cluster/status_report.h"
 
 #include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "server/ha/cluster/free_space.h"
 
 namespace leveret::cluster {
 namespace {
@@ -43,7 +48,18 @@ replication::PeerStatus describe_member(const NodeContext& node, const Member& m
     row.bytes_behind = lag.bytes;
     row.ms_behind = static_cast<std::int64_t>(lag.ms);
   }
-  if (heard == nullptr) return row;
+  if (heard == nullptr) {
+    row.has_lost_data = node.peers.find_unjoined(member.name) != nullptr;
+    return row;
+  }
+  if (peer != nullptr && heard->self.address != node.address_of(member) &&
+      !node.peers.is_probing(*peer))
+    row.failing_address = heard->self.address;
+  // The leader stores its own address as soon as another node has reached it there.
+  if (is_self && own.is_serving && own.self.address != member.address &&
+      !node.is_own_address_confirmed)
+    row.failing_address = own.self.address;
+  row.has_disk_alarm = has_disk_alarm(node, *heard);
   row.fetches_files = heard->fetches_files;
   row.version = heard->version;
   if (heard->free_bytes != UINT64_MAX) row.free_bytes = heard->free_bytes;
@@ -62,6 +78,22 @@ replication::PeerStatus describe_member(const NodeContext& node, const Member& m
   return row;
 }
 
+std::vector<replication::Outsider> find_outsiders(const NodeContext& node,
+                                                  const StatusHeartbeat& own) {
+  std::vector<replication::Outsider> outsiders;
+  std::map<std::string, std::string> foreign;  // names by address
+  for (const Member& it : own.foreign) foreign[it.address] = it.name;
+  for (const Peer* peer : node.peers.all()) {
+    const StatusHeartbeat& heard = peer->status;
+    for (const Member& it : heard.foreign) foreign[it.address] = it.name;
+    if (heard.cluster_id == 0 && own.members.find(heard.self.name) == nullptr)
+      outsiders.push_back({heard.self.name, heard.self.address});
+  }
+  for (const auto& [address, name] : foreign)
+    outsiders.push_back({name, address, /*has_other_data=*/true});
+  return outsiders;
+}
+
 }  // namespace
 
 replication::Status make_status_report(const NodeContext& node, const StatusHeartbeat& own) {
@@ -72,6 +104,7 @@ replication::Status make_status_report(const NodeContext& node, const StatusHear
   report.term = own.term;
   report.log_bytes = node.replica.log().bytes_after(0);
   report.preferred = node.preferred;
+  report.reserve_bytes = node.env.sizes.broker_reserve();
   // A node that is not a member yet shows the cluster as the members describe it.
   const Members newest = newest_members(node, own);
   Members members = node.consensus ? own.members : newest;
@@ -82,6 +115,7 @@ replication::Status make_status_report(const NodeContext& node, const StatusHear
     if (member.id == own.self.id) report.role = row.role;
   }
   if (node.consensus) {
+    report.outsiders = find_outsiders(node, own);
     report.commit = node.consensus->state().commit;
     // A removed node may never receive the entry that removes it, so the others' lists count too.
     if (newest.find(own.self.id) == nullptr) report.role = "removed";

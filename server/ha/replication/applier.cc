@@ -1,5 +1,6 @@
 #include "server/ha/replication/applier.h"
 
+#include <algorithm>
 #include <cstddef>
 
 namespace leveret::replication {
@@ -23,9 +24,25 @@ std::optional<std::vector<Operation>> BatchReader::read(const Entry& entry) {
   return operations;
 }
 
-void Applier::apply(const Entry& entry) {
+// The result is an upper bound, because an overwrite takes space on some file systems.
+std::uint64_t Applier::growth_of(const std::vector<Operation>& operations) const {
+  std::uint64_t bytes = 0;
+  for (const Operation& operation : operations) {
+    if (operation.type == Operation::Type::kWrite) bytes += operation.bytes.size();
+    if (operation.type != Operation::Type::kAllocate) continue;
+    const std::uint64_t size = manifest_ ? manifest_->size_of(operation.name) : 0;
+    bytes += operation.number - std::min(operation.number, size);
+  }
+  return bytes;
+}
+
+bool Applier::apply(const Entry& entry, const std::function<bool(std::uint64_t)>& fits) {
   const auto operations = batches_.read(entry);
-  if (!operations) return;
+  if (!operations) return true;
+  if (fits && !fits(growth_of(*operations))) {
+    batches_.release();
+    return false;
+  }
   if (entry.type == Entry::Type::kMembers) position_.members = *entry.payload;
   for (const Operation& operation : *operations) {
     carry_out(operation);
@@ -33,6 +50,7 @@ void Applier::apply(const Entry& entry) {
   }
   batches_.release();
   position_.log_id = entry.log_id;
+  return true;
 }
 
 void Applier::adopt_files() {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -39,7 +41,11 @@ class Applier {
       : disk_(disk), position_(std::move(from)), manifest_(std::move(manifest)) {}
 
   // A batch that spans several entries is applied completely with its last piece, or not at all.
-  void apply(const Entry& entry);
+  // fits() is asked whether the files may grow by that many bytes. If it refuses, the result is
+  // false, and the caller must continue with the entry after position().
+  bool apply(const Entry& entry, const std::function<bool(std::uint64_t)>& fits = nullptr);
+  // Must be called before others remove or replace files.
+  void close_files() { open_.clear(); }
   const Checkpoint& position() const { return position_; }
   // The files that were written since the last call.
   std::set<std::string> take_unsynced() { return std::exchange(unsynced_, {}); }
@@ -52,6 +58,7 @@ class Applier {
   bool take_missed_file() { return std::exchange(missed_file_, false); }
 
  private:
+  std::uint64_t growth_of(const std::vector<Operation>& operations) const;
   void carry_out(const Operation& operation);
   // Returns null if the file does not exist, which happens when a later entry has removed it.
   File* file_to_change(const std::string& name);

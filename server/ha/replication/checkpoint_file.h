@@ -14,6 +14,9 @@
 namespace leveret::replication {
 
 inline constexpr const char* kCheckpointFile = "replica.checkpoint";
+// The value of StoredCheckpoint::difference after Replica::give_up_files(). It is stored, so the
+// text must not change. Earlier releases take it for damage, and do not lead either.
+inline constexpr const char* kIncompleteFiles = "a catch-up has replaced only some of the files";
 
 struct StoredCheckpoint {
   static constexpr Kind kKind = Kind::kCheckpoint;

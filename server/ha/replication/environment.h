@@ -24,6 +24,12 @@ struct Sizes {
     return sizes;
   }
 
+  // Three levels of free disk space, from the highest to the lowest. The broker does not use the
+  // first, a snapshot fetch does not use the second, and a follower pauses at the third.
+  std::uint64_t broker_reserve() const { return 4 * checkpoint; }
+  std::uint64_t fetch_reserve() const { return 4 * log_file; }
+  std::uint64_t follower_reserve() const { return 2 * log_file; }
+
   // The largest entry, and the limit for all entries in one Raft message.
   std::uint64_t entry = 1U << 20;
   // The part of a file that is compared or fetched at a time.

@@ -36,6 +36,11 @@ std::vector<std::string> list_replicated(Disk& disk) {
   return names;
 }
 
+std::uint64_t free_bytes_of(Disk& disk) {
+  const auto space = disk.space();
+  return space ? space->free : UINT64_MAX;
+}
+
 std::unique_ptr<File> open_if_exists(Disk& disk, const std::string& name, Disk::OpenMode mode) {
   auto file = disk.open(name, mode);
   return !file && file.error().code == ENOENT ? nullptr : must(std::move(file));

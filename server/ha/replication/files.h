@@ -47,6 +47,9 @@ Value must(DiskResult<Value> result) {
   return std::move(*result);
 }
 
+// Returns UINT64_MAX if the free space is unknown.
+std::uint64_t free_bytes_of(Disk& disk);
+
 // Returns null if the file does not exist.
 std::unique_ptr<File> open_if_exists(Disk& disk, const std::string& name,
                                      Disk::OpenMode mode = Disk::OpenMode::kReadWrite);

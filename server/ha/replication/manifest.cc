@@ -182,6 +182,17 @@ std::vector<std::string> Manifest::names() const {
   return names;
 }
 
+std::uint64_t Manifest::size_of(std::string_view name) const {
+  const auto at = files_.find(name);
+  return at == files_.end() ? 0 : at->second.size;
+}
+
+std::uint64_t Manifest::total_size() const {
+  std::uint64_t total = 0;
+  for (const auto& [name, record] : files_) total += record.size;
+  return total;
+}
+
 std::string check_and_set_aside(Disk& disk, const Manifest& manifest) {
   const std::vector<Difference> differences = manifest.compare(disk, Manifest::Depth::kRecent);
   if (differences.empty()) return "";

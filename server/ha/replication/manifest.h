@@ -51,6 +51,9 @@ class Manifest {
   // The last entry that may have changed, created or removed the file.
   std::uint64_t changed_at(std::string_view name) const;
   std::vector<std::string> names() const;
+  // Returns 0 for an unknown file.
+  std::uint64_t size_of(std::string_view name) const;
+  std::uint64_t total_size() const;
 
  private:
   struct Sample {

@@ -8,14 +8,6 @@
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::replication {
-namespace {
-
-std::uint64_t free_bytes_of(Disk& disk) {
-  const auto space = disk.space();
-  return space ? space->free : UINT64_MAX;
-}
-
-}  // namespace
 
 Replica::Replica(const Environment& env, Events events)
     : Replica(env, std::move(events), open_checkpoint(env.disk)) {}
@@ -40,7 +32,8 @@ Replica::Replica(const Environment& env, Events events, const StoredCheckpoint& 
       dispatched_index_(applied_.log_id.index),
       checkpoint_index_(dispatched_index_),
       saved_at_(env.clock.now_ms()),
-      free_bytes_(free_bytes_of(env.disk)) {
+      free_bytes_(free_bytes_of(env.disk)),
+      measured_index_(log_.durable()) {
   // Without this file the broker would write format 1, and releases without replication would then
   // open the directory.
   if (exists() && !open_if_exists(env.disk, queue::store::kFormatFileName, Disk::OpenMode::kRead))
@@ -49,6 +42,7 @@ Replica::Replica(const Environment& env, Events events, const StoredCheckpoint& 
   // so hide it.
   const auto expected =
       expected_files(env.disk, stored, log_.entries(), log_.lost().value_or(LogId()));
+  if (stored.difference == kIncompleteFiles) difference_ = stored.difference;
   set_difference(stored.difference);
   if (expected && difference_.empty()) set_difference(check_and_set_aside(env.disk, *expected));
 }
@@ -92,6 +86,19 @@ void Replica::accept_files() {
   proceed();
 }
 
+bool Replica::give_up_files() {
+  if (!exists()) return true;
+  if (!is_incomplete()) {
+    difference_ = kIncompleteFiles;
+    must_save_ = true;
+  }
+  proceed();
+  if (must_save_ || saving_) return false;
+  env_.run(
+      env_.apply_worker, [this] { applier_->close_files(); }, [] {});
+  return true;
+}
+
 void Replica::run_check() {
   struct Result {
     std::string difference;
@@ -103,14 +110,16 @@ void Replica::run_check() {
   applying_since_ = env_.clock.now_ms();
   env_.run(
       env_.apply_worker,
-      [this, result, accepts] {
+      [this, result, accepts, skips = is_incomplete()] {
+        // The files that were fetched so far would be set aside as extra files.
+        if (skips) return;
         result->has_adopted = accepts || !applier_->manifest();
         if (result->has_adopted) return applier_->adopt_files();
         result->difference = check_and_set_aside(env_.disk, *applier_->manifest());
       },
       [this, result, accepts, waiting = std::exchange(check_waiters_, {})] {
         applying_since_.reset();
-        if (accepts) difference_.clear();
+        if (accepts && !is_incomplete()) difference_.clear();
         must_save_ = must_save_ || result->has_adopted;
         set_difference(result->difference);
         for (const auto& done : waiting) done();
@@ -129,10 +138,17 @@ void Replica::measure_free_space() {
   const auto bytes = std::make_shared<std::uint64_t>();
   env_.run(
       env_.read_worker, [this, bytes] { *bytes = free_bytes_of(env_.disk); },
-      [this, bytes] {
+      [this, bytes, index = log_.durable()] {
         measuring_ = false;
         free_bytes_ = *bytes;
+        measured_index_ = index;
+        if (free_bytes_ >= awaited_free_bytes_) awaited_free_bytes_ = 0;
       });
+}
+
+void Replica::set_guards_space(bool guards) {
+  guards_space_ = guards;
+  if (!guards) awaited_free_bytes_ = 0;
 }
 
 std::uint64_t Replica::consistent_from() const {
@@ -141,6 +157,10 @@ std::uint64_t Replica::consistent_from() const {
 }
 
 bool Replica::is_congested() const {
+  // An entry takes space twice: in the log and in its file.
+  const std::uint64_t needed =
+      env_.sizes.follower_reserve() + 2 * log_.bytes_after(measured_index_);
+  if (is_full() || (guards_space_ && free_bytes_ < needed)) return true;
   const std::uint64_t unapplied = log_.bytes_after(dispatched_index_) -
                                   log_.bytes_after(std::max(dispatched_index_, apply_target_));
   return log_.bytes_after(log_.durable()) > env_.sizes.window ||
@@ -195,8 +215,9 @@ void Replica::proceed() {
     return start_install();
   }
   if (wants_check_ && !paused_ && exists() && is_consistent()) return run_check();
-  const bool idle = paused_ || dispatched_index_ >= apply_target_;
-  if (!saving_ && !paused_ && wants_checkpoint(idle)) save_checkpoint();
+  const bool idle = paused_ || awaited_free_bytes_ > 0 || dispatched_index_ >= apply_target_;
+  const bool may_save = !paused_ || (must_save_ && is_incomplete());
+  if (!saving_ && may_save && wants_checkpoint(idle)) save_checkpoint();
   if (!idle) return apply_some();
   if (saving_) return;
   for (const auto& done : std::exchange(checkpoint_waiters_, {})) done();
@@ -210,17 +231,34 @@ void Replica::apply_some() {
   struct Result {
     Checkpoint position;
     bool needs_check = false;
+    std::uint64_t awaited_free_bytes = 0;
   };
   const auto reached = std::make_shared<Result>();
   env_.run(
       env_.apply_worker,
-      [this, reached, entries = std::move(entries)] {
-        for (const Entry& entry : load_entries(env_.disk, entries)) applier_->apply(entry);
-        *reached = {applier_->position(), applier_->take_missed_file() || !applier_->manifest()};
+      [this, reached, guards = guards_space_, entries = std::move(entries)] {
+        std::uint64_t free = guards ? 0 : UINT64_MAX;  // a lower bound, measured when needed
+        const std::function<bool(std::uint64_t)> fits = [&](std::uint64_t bytes) {
+          const std::uint64_t needed = bytes + env_.sizes.follower_reserve();
+          if (free < needed) free = free_bytes_of(env_.disk);
+          if (free < needed) {
+            reached->awaited_free_bytes = needed;
+            return false;
+          }
+          free -= bytes;
+          return true;
+        };
+        for (const Entry& entry : load_entries(env_.disk, entries)) {
+          if (!applier_->apply(entry, fits)) break;
+        }
+        reached->position = applier_->position();
+        reached->needs_check = applier_->take_missed_file() || !applier_->manifest();
       },
       [this, reached] {
         applying_since_.reset();
         applied_ = reached->position;
+        if (reached->awaited_free_bytes > 0) dispatched_index_ = applied_.log_id.index;
+        if (guards_space_) awaited_free_bytes_ = reached->awaited_free_bytes;
         if (reached->needs_check && difference_.empty()) wants_check_ = true;
         proceed();
         events_.applied();
@@ -326,6 +364,7 @@ void Replica::begin_at(const Checkpoint& checkpoint) {
   applied_ = checkpoint;
   apply_target_ = dispatched_index_ = checkpoint_index_ = checkpoint.log_id.index;
   maybe_applied_index_ = 0;
+  awaited_free_bytes_ = 0;
   difference_.clear();
   must_save_ = false;
   wants_check_ = true;

@@ -51,7 +51,8 @@ class Replica {
   bool is_consistent() const { return applied_.log_id.index >= consistent_from(); }
   // A random number that changes with each start and with each installed snapshot.
   std::uint64_t incarnation() const { return incarnation_; }
-  // True if so many entries wait to be synced or applied that no more should be accepted.
+  // True if no more entries should be accepted: too many wait to be synced or applied, or the disk
+  // has no room for them.
   bool is_congested() const;
   // True while the replica is applying entries again that an earlier process has committed.
   bool is_replaying() const {
@@ -62,6 +63,13 @@ class Replica {
   std::uint64_t free_bytes() const { return free_bytes_; }
   // Updates free_bytes() on a worker.
   void measure_free_space();
+  // While this is on, the replica waits for disk space instead of failing when there is none.
+  void set_guards_space(bool guards);
+  // True if the replica guards its space, and has too little to accept or apply entries.
+  bool is_full() const {
+    return guards_space_ &&
+           (awaited_free_bytes_ > 0 || free_bytes_ < env_.sizes.follower_reserve());
+  }
   bool is_busy() const { return applying_since_ || saving_; }
   // How long the apply worker has been running its current job.
   MonotonicMs busy_for() const {
@@ -82,6 +90,11 @@ class Replica {
   void check_files(std::function<void()> done);
   // Declares the current files correct, because no other node can supply better ones.
   void accept_files();
+  // Marks the files as incomplete until a snapshot is installed. Returns true once that mark is
+  // durable: jobs on the apply worker may then delete and replace files. The log stays valid.
+  // REQUIRES: the replica is paused.
+  bool give_up_files();
+  bool is_incomplete() const { return difference_ == kIncompleteFiles; }
   // Runs job() on the apply worker between two entries, and then done() on the replica's thread.
   void inspect(std::function<void(const Applier&)> job, std::function<void()> done);
 
@@ -151,6 +164,9 @@ class Replica {
   std::uint64_t retain_after_ = UINT64_MAX;
   std::optional<MonotonicMs> applying_since_;
   std::uint64_t free_bytes_;
+  std::uint64_t measured_index_;  // free_bytes_ accounts for the log up to this entry
+  bool guards_space_ = false;
+  std::uint64_t awaited_free_bytes_ = 0;  // if not 0, the next batch waits for that much space
   bool measuring_ = false;
   bool saving_ = false;
   bool must_save_ = false;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/ha/replication/manifest.h"
+
 namespace leveret::replication {
 
 SnapshotFetch::SnapshotFetch(const Environment& env, std::string source, Tolerance tolerance,
@@ -56,27 +58,60 @@ void SnapshotFetch::receive(std::string_view message) {
   listing_.checkpoint.consistent_from =
       std::max(listing_.checkpoint.consistent_from, block->consistent_from);
   bytes_fetched_ += block->bytes.size();
-  advance(
-      [got = std::make_shared<Block>(std::move(*block))](auto& staging) { staging->take(*got); });
+  block_ = std::make_shared<const Block>(std::move(*block));
+  store_block(/*discards_first=*/false);
 }
 
-void SnapshotFetch::begin() {
+void SnapshotFetch::begin(SpaceCheck check) {
   stage_ = Stage::kFetching;
-  advance([&env = env_, names = listing_.names, corrupt = corrupt_](auto& staging) {
+  space_check_ = check;
+  if (const auto manifest = Manifest::parse(listing_.manifest))
+    snapshot_bytes_ = manifest->total_size();
+  advance([&env = env_, names = listing_.names, corrupt = corrupt_, check,
+           bytes = snapshot_bytes_](auto& staging) {
     staging.emplace(env.disk, env.sizes.block, names, corrupt);
+    const bool fits =
+        check != SpaceCheck::kInAdvance || staging->fits(bytes, env.sizes.fetch_reserve());
+    return fits ? Stage::kFetching : Stage::kNoRoom;
   });
 }
 
-void SnapshotFetch::advance(const std::function<void(std::optional<Staging>&)>& step) {
+void SnapshotFetch::discard_old_files() {
+  stage_ = Stage::kFetching;
+  store_block(/*discards_first=*/true);
+}
+
+void SnapshotFetch::store_block(bool discards_first) {
+  advance([&env = env_, block = block_, check = space_check_, bytes = snapshot_bytes_,
+           discards_first](auto& staging) {
+    const std::uint64_t reserve = env.sizes.fetch_reserve();
+    if (discards_first) staging->discard_old_files();
+    if (check == SpaceCheck::kNever || staging->make_room(*block, reserve)) {
+      staging->take(*block);
+      return Stage::kFetching;
+    }
+    // The old files are worth something after a disaster, so they go only if that helps.
+    if (!staging->discards_old_files() && !list_replicated(env.disk).empty() &&
+        staging->fits(bytes, reserve))
+      return Stage::kNeedsRoom;
+    staging->cancel();
+    return Stage::kNoRoom;
+  });
+}
+
+void SnapshotFetch::advance(const std::function<Stage(std::optional<Staging>&)>& step) {
+  const auto reached = std::make_shared<Stage>();
   const auto next = std::make_shared<std::optional<BlockRequest>>();
   env_.run(
       env_.apply_worker,
-      [step, next, staging = staging_] {
-        step(*staging);
-        *next = (*staging)->next();
+      [step, reached, next, staging = staging_] {
+        *reached = step(*staging);
+        if (*reached == Stage::kFetching) *next = (*staging)->next();
       },
-      [this, next, alive = std::weak_ptr(alive_)] {
+      [this, reached, next, alive = std::weak_ptr(alive_)] {
         if (alive.expired()) return;
+        stage_ = *reached;
+        if (stage_ != Stage::kFetching) return;
         if (!*next) {
           stage_ = Stage::kComplete;
           return;

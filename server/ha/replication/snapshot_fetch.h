@@ -23,7 +23,11 @@ class SnapshotFetch {
     // checkpoint() is known. The owner calls begin() if the snapshot is acceptable.
     kListed,
     kFetching,
+    // The snapshot fits only without the old files. The owner may call discard_old_files().
+    kNeedsRoom,
     kComplete,
+    // Failed: the snapshot does not fit on the disk.
+    kNoRoom,
     // Failed: a file on the source is corrupt.
     kDamaged,
     // Failed: a file on the source fails its checksums, but entries that the source has not applied
@@ -33,11 +37,22 @@ class SnapshotFetch {
     kLost,
   };
 
+  // When the free disk space is checked. Without a check, a full disk is a failure of the replica.
+  enum class SpaceCheck : std::uint8_t {
+    kNever,
+    kEachBlock,
+    // Also compares the sizes of the files first. That is too strict on a compressing file system,
+    // so it is meant for a disk that has been full before.
+    kInAdvance,
+  };
+
   // `corrupt`: see Staging.
   SnapshotFetch(const Environment& env, std::string source, Tolerance tolerance,
                 std::string corrupt = "");
 
-  void begin();
+  void begin(SpaceCheck check = SpaceCheck::kNever);
+  // Continues after kNeedsRoom. See Staging::discard_old_files().
+  void discard_old_files();
   void receive(std::string_view message);
   void tick();
 
@@ -52,8 +67,10 @@ class SnapshotFetch {
 
  private:
   void ask(std::string request);
-  // Runs step() on the worker, and then asks for the next block.
-  void advance(const std::function<void(std::optional<Staging>&)>& step);
+  void store_block(bool discards_first);
+  // Runs step() on the worker, and enters the stage that it returns. In kFetching, it asks for the
+  // next block.
+  void advance(const std::function<Stage(std::optional<Staging>&)>& step);
 
   const Environment& env_;
   const std::string source_;
@@ -61,6 +78,9 @@ class SnapshotFetch {
   const std::string corrupt_;
   Stage stage_ = Stage::kAsking;
   Listing listing_;
+  SpaceCheck space_check_ = SpaceCheck::kNever;
+  std::uint64_t snapshot_bytes_ = 0;    // 0 if the source has sent no manifest
+  std::shared_ptr<const Block> block_;  // the last one that has arrived
   const std::shared_ptr<std::optional<Staging>> staging_ =
       std::make_shared<std::optional<Staging>>();
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>();

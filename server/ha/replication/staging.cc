@@ -51,6 +51,7 @@ void Staging::take(const Block& block) {
   const std::string name = wanted_.front();
   if (block.status == Block::Status::kGone) {
     remove_if_exists(disk_, staged_name(name));
+    if (discards_ && !done_.contains(name)) remove_if_exists(disk_, name);
     // A draft segment is gone because the source has renamed it. The rename entry will find no file
     // here, so the segment is fetched under its new name.
     if (const auto draft = queue::stream::Segment::named(name);
@@ -77,6 +78,62 @@ void Staging::take(const Block& block) {
   must((staged_ ? staged_ : old_)->sync());
   done_.insert(name);
   end_file();
+  if (discards_) move_into_place(name);
+}
+
+bool Staging::fits(std::uint64_t snapshot_bytes, std::uint64_t reserve) const {
+  std::uint64_t needed = snapshot_bytes + reserve;
+  for (const std::string& name : must(disk_.list())) {
+    if (!is_listed(name) && !name.starts_with(kStagedPrefix)) continue;
+    if (const auto file = open_if_exists(disk_, name, Disk::OpenMode::kRead))
+      needed -= std::min(needed, must(file->size()));
+  }
+  return free_bytes_of(disk_) >= needed;
+}
+
+bool Staging::make_room(const Block& block, std::uint64_t reserve) {
+  if (block.status == Block::Status::kGone) return true;
+  if (block.status == Block::Status::kSame && old_ && !staged_) return true;
+  const auto has_room = [&] {
+    const std::uint64_t written = staged_ ? must(staged_->size()) : 0;
+    return free_bytes_of(disk_) >= reserve + offset_ + block.size - written;
+  };
+  if (has_room()) return true;
+  if (!discards_ || !old_) return false;
+  const std::string& name = wanted_.front();
+  old_.reset();
+  if (staged_) {
+    must(disk_.remove(name));
+  } else {
+    // All earlier blocks were equal, so the old file becomes the beginning of the new one.
+    must(disk_.rename(name, staged_name(name)));
+    staged_ = must(disk_.open(staged_name(name), Disk::OpenMode::kReadWrite));
+    must(staged_->truncate(offset_));
+  }
+  must(disk_.sync_directory());
+  return has_room();
+}
+
+void Staging::discard_old_files() {
+  discards_ = true;
+  const std::set<std::string> pending(wanted_.begin(), wanted_.end());
+  for (const std::string& name : list_replicated(disk_)) {
+    if (!done_.contains(name) && !pending.contains(name)) must(disk_.remove(name));
+  }
+  for (const std::string& name : done_) {
+    if (!pending.contains(name)) move_into_place(name);
+  }
+  must(disk_.sync_directory());
+}
+
+void Staging::move_into_place(const std::string& name) {
+  if (open_if_exists(disk_, staged_name(name))) must(disk_.rename(staged_name(name), name));
+}
+
+void Staging::cancel() {
+  old_.reset();
+  staged_.reset();
+  remove_staged(disk_);
 }
 
 // Returns true if the fetched file is corrupt, and the local one is a valid copy of the same

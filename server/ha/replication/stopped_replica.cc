@@ -26,6 +26,11 @@ AppliedLog apply_entire_log(Disk& disk) {
   const StoredCheckpoint stored = open_checkpoint(disk);
   if (stored.position.cluster_id == 0)
     throw ReplicaError("was still fetching its first files, and has none");
+  if (stored.difference == kIncompleteFiles) {
+    throw ReplicaError(
+        "was still catching up, and its files are incomplete: it had deleted old files to make "
+        "room. Recover from another node, or restore a backup");
+  }
   const RecoveredLog log = open_log(disk, stored.position.log_id);
   std::string difference = stored.difference;
   if (const auto expected = expected_files(disk, stored, log.entries, log.synced);

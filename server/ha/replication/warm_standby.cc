@@ -130,6 +130,8 @@ void WarmStandby::advance_fetch() {
     case kDamaged:
       ++damaged_snapshots_;
       [[fallthrough]];
+    case kNeedsRoom:
+    case kNoRoom:
     case kTorn:
     case kLost:
       fetch_at_ = env_.clock.now_ms() + kPullAgainMs;

@@ -135,6 +135,7 @@ enum class Kind : std::uint8_t {
   kHardState = 12,
   kClusterId = 13,
   kHello = 15,
+  kAddressProbe = 16,
 };
 
 template <typename Message>

@@ -54,13 +54,14 @@ void add_near_limits(Findings& all, const BrokerContext& node, const NodeState& 
   const std::uint64_t disk = state.counts[NodeCount::kDiskFree];
   if (!alarms.memory_low && memory > alarms.memory_limit / 10 * 9)
     warn("memory_near", bytes_text(memory), bytes_text(alarms.memory_limit));
-  if (!alarms.disk_low && disk / 2 < alarms.disk_limit) {
-    const std::vector<LowDisk> disks = find_low_disks(status, disk, 2 * alarms.disk_limit);
-    if (disks.empty()) warn("disk_near", bytes_text(disk), bytes_text(alarms.disk_limit));
-    for (const LowDisk& low : disks)
-      all.push_back(
-          of_member(low.node, Severity::kWarning, "disk_near", "attention.peer_disk_near",
-                    {{"now", bytes_text(low.free)}, {"limit", bytes_text(alarms.disk_limit)}}));
+  if (!alarms.disk_low && status.cluster.empty() && disk / 2 < alarms.disk_limit)
+    warn("disk_near", bytes_text(disk), bytes_text(alarms.disk_limit));
+  for (const replication::PeerStatus& peer : status.peers) {
+    if (alarms.disk_low || !peer.votes || peer.fetches_files || peer.has_disk_alarm) continue;
+    const std::uint64_t free = usable_space(status, peer).free;
+    if (free / 2 >= alarms.disk_limit) continue;
+    all.push_back(of_member(peer.name, Severity::kWarning, "disk_near", "attention.peer_disk_near",
+                            {{"now", bytes_text(free)}, {"limit", bytes_text(alarms.disk_limit)}}));
   }
   if (state.counts[NodeCount::kDescriptors] > state.descriptors_max / 10 * 9)
     warn("files_near", state.counts[NodeCount::kDescriptors], state.descriptors_max);
@@ -79,12 +80,13 @@ void add_near_limits(Findings& all, const BrokerContext& node, const NodeState& 
 const char* trouble_of(const replication::PeerStatus& peer, const replication::Status& status) {
   constexpr std::int64_t kLagMs = 5000;
   const bool is_needed = peer.votes && status.is_critical();
+  if (peer.has_lost_data) return "peer_empty";
   if (!peer.reachable) {
     if (peer.role == "copy") return "copy_silent";
     return is_needed ? "peer_last" : "peer_silent";
   }
   if (!peer.damage.empty()) return "peer_damaged";
-  if (peer.ms_behind >= kLagMs) return "peer_behind";
+  if (peer.ms_behind >= kLagMs && !peer.has_disk_alarm) return "peer_behind";
   return is_needed && !peer.is_current ? "peer_not_current" : nullptr;
 }
 
@@ -95,11 +97,19 @@ void add_peers(Findings& all, const BrokerContext& node, const replication::Stat
                             {{"name", peer.name},
                              {"time", duration_text(peer.ms_behind)},
                              {"damage", peer.damage},
+                             {"address", peer.failing_address},
                              {"keys", fmt::to_string(fmt::join(peer.differing_keys, ", "))}}));
       if (!status.cluster.empty() && peer.role != "copy") all.back().name = "rabbit@" + peer.name;
     };
     if (const char* trouble = trouble_of(peer, status)) warn(trouble);
     if (!peer.differing_keys.empty()) warn("configuration_differs");
+    if (!peer.failing_address.empty()) warn("peer_address");
+  }
+  for (const replication::Outsider& it : status.outsiders) {
+    all.push_back(of_node(node, Severity::kWarning,
+                          it.has_other_data ? "peer_foreign" : "peer_waiting",
+                          {{"name", it.name}, {"address", it.address}}));
+    all.back().name = "rabbit@" + it.name;
   }
 }
 
@@ -294,7 +304,8 @@ std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& 
     raise("disk", NodeCount::kDiskFree, state.alarms.disk_limit);
   for (const LowDisk& low : state.alarms.low_disks)
     all.push_back(
-        of_member(low.node, Severity::kAlarm, "disk", "attention.peer_disk",
+        of_member(low.node, Severity::kAlarm, "disk",
+                  state.alarms.disk_low ? "attention.peer_disk" : "attention.peer_disk_spare",
                   {{"now", bytes_text(low.free)}, {"limit", bytes_text(state.alarms.disk_limit)}}));
   if (state.alarms.memory_low) raise("memory", NodeCount::kMemory, state.alarms.memory_limit);
   return all;

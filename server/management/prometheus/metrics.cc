@@ -166,7 +166,8 @@ void write_loop_times(Exposition& out, const std::vector<double>& seconds) {
 
 void write_store_and_alarms(Exposition& out, const BrokerContext& node, const NodeState& state) {
   out.single("alarms_memory_used_watermark", "1 during a memory alarm", state.alarms.memory_low);
-  out.single("alarms_free_disk_space_watermark", "1 during a disk alarm", state.alarms.disk_low);
+  out.single("alarms_free_disk_space_watermark", "1 during a disk alarm",
+             state.alarms.disk_low || !state.alarms.low_disks.empty());
   out.single("alarms_file_descriptor_limit", "1 if file descriptors are nearly exhausted",
              state.counts[NodeCount::kDescriptors] + 64 >= state.descriptors_max);
   out.histogram("leveret_confirm_latency_seconds", "Time from storing a message to its confirm",

@@ -8,10 +8,17 @@
 
 namespace leveret::server {
 
-// Finds the nodes that have less than `limit` bytes free, the fullest first. `least_free` is what
-// the leader's store reports, which is the free space of the fullest voter minus the reserve. The
-// fullest voter is always in the result. Without a cluster the result is empty.
+// The free space of a member without the reserve for the log.
+LowDisk usable_space(const replication::Status& status, const replication::PeerStatus& peer);
+
+// Finds the voters that have less than `limit` bytes of usable space, the fullest first. The
+// fullest voter is always in the result, with no more than `least_free`, which is what the leader's
+// store reports. Without a cluster the result is empty.
 std::vector<LowDisk> find_low_disks(const replication::Status& status, std::uint64_t least_free,
                                     std::uint64_t limit);
+
+// Adds the followers with a disk alarm to `low_disks`. They do not set `disk_low`, which says that
+// publishers are blocked.
+void add_full_followers(const replication::Status& status, Alarms::State* alarms);
 
 }  // namespace leveret::server

@@ -16,6 +16,7 @@
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/management/statistics/batches.h"
+#include "server/management/statistics/low_disks.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/memory.h"
 
@@ -254,6 +255,8 @@ std::vector<ListedBinding> binding_rows(BrokerContext& node, const Selection& wh
 Alarms::State alarm_state(BrokerContext& node) {
   Alarms::State state;
   call_on(node.loops.control(), [&](Loop&) { state = node.alarms.state(); });
+  if (node.replication.lease_until != nullptr)
+    add_full_followers(node.replication_status(), &state);
   return state;
 }
 

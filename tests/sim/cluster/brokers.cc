@@ -66,6 +66,8 @@ void Brokers::step(Broker& broker, bool drains) {
   if (!broker.life || broker.drained) return;
   Workload workload(*broker.life, random_, clock_, broker.books.plan);
   if (!drains) return workload.step();
+  // Dead letters wait for disk space, and the leader may not have heard yet that it is back.
+  if (replication::must(broker.disk->space()).free < (1U << 30)) return;
   workload.drain();
   workload.check_disk_is_released(*broker.disk);
   broker.drained = true;

@@ -3,6 +3,8 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <memory>
+#include <utility>
 
 #include "tests/sim/cluster/machine.h"
 
@@ -10,7 +12,9 @@ namespace leveret::sim {
 
 // Three nodes without brokers, on a network that loses nothing until it is cut.
 struct IdleCluster {
-  explicit IdleCluster(std::uint64_t seed) : random(seed) {
+  explicit IdleCluster(std::uint64_t seed, const replication::Sizes& sizes = {4096, 4096, 16384})
+      : random(seed) {
+    shared.sizes = sizes;
     config::ClusterSettings settings;
     settings.name = "idle";
     for (const char* name : {"a", "b", "c"}) settings.nodes[name].host = name;
@@ -60,8 +64,15 @@ struct IdleCluster {
   SimClock clock;
   Network network{random, clock};
   MonotonicMs timeout_ms = 0;
-  Machine::Shared shared{random,           clock,          network, {4096, 4096, 16384},
-                         [](auto&&...) {}, [](Machine&) {}};
+  std::shared_ptr<cluster::ClusterDisk> leaders_disk;
+  Machine::Shared shared{
+      random,
+      clock,
+      network,
+      {},
+      [this](Machine&, std::uint64_t, auto disk) { leaders_disk = std::move(disk); },
+      [](Machine&) {},
+      [this](Machine&) { run_for(cluster::Node::kTickMs); }};
   std::deque<Machine> machines;
 };
 

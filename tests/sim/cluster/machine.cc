@@ -89,6 +89,11 @@ void Machine::run(bool ticks) {
 
 void Machine::on_failure(const std::string& what) {
   trace("%ld: %s fails: %s", shared_.clock.now_ms(), name().c_str(), what.c_str());
+  if (disk_may_fill && what.ends_with("No space left on device")) return kill(100);
+  if (may_be_superseded && what.ends_with(cluster::HistoryCheck::kSuperseded)) {
+    ++refusals;
+    return kill(1000);
+  }
   const bool is_explained = what.starts_with("damage in")
                                 ? has_rotted
                                 : disk_may_fail && what.ends_with("Input/output error");

@@ -45,13 +45,16 @@ class Machine {
   void kill(MonotonicMs down_ms);
   void cut_power(MonotonicMs down_ms);
 
-  const config::ClusterSettings settings;
+  config::ClusterSettings settings;  // the next start reads them
   std::unique_ptr<queue::store::FakeDisk> disk;
   MonotonicMs frozen_until = 0;
   MonotonicMs disk_hangs_until = 0;
   unsigned disk_speed = 100;  // the chance of each worker to do a job in a step
   bool disk_may_fail = false;
   bool has_rotted = false;
+  bool disk_may_fill = false;
+  bool may_be_superseded = false;
+  int refusals = 0;  // how often the node has refused to run because it is superseded
 
  private:
   struct Process {

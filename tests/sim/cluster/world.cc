@@ -82,9 +82,12 @@ void World::run(Tally* tally) {
     restore_old_directory();
     run_until_equal();
   }
-  *tally = {tally->confirmed + brokers_.confirmed(), tally->takeovers + brokers_.takeovers(),
-            tally->faults + faults_, tally->changes_of_members + changes_of_members_,
-            tally->differences + (has_found_difference_ ? 1 : 0)};
+  *tally = {tally->confirmed + brokers_.confirmed(),
+            tally->takeovers + brokers_.takeovers(),
+            tally->faults + faults_,
+            tally->changes_of_members + changes_of_members_,
+            tally->differences + (has_found_difference_ ? 1 : 0),
+            tally->discards + (has_discarded_ ? 1 : 0)};
 }
 
 void World::run_until_equal() {
@@ -105,7 +108,10 @@ void World::step() {
   if (below(150) == 0) operate();
   while (auto packet = network_.next_due()) {
     for (Machine& machine : machines_) {
-      if (packet->to.starts_with(machine.name())) machine.receive(*packet);
+      if (!packet->to.starts_with(machine.name())) continue;
+      // The standby finds its source at any port.
+      if (packet->from.starts_with("copy") || packet->to == machine.address())
+        machine.receive(*packet);
     }
   }
   for (Machine& machine : machines_) machine.work(/*ticks=*/now % cluster::Node::kTickMs == 0);
@@ -122,7 +128,7 @@ void World::inject_fault() {
   ++faults_;
   Machine& machine = any_machine();
   const MonotonicMs now = clock_.now_ms();
-  const std::uint64_t kind = below(27);
+  const std::uint64_t kind = below(32);
   trace("%ld: fault %lu of %s", now, kind, machine.name().c_str());
   if (kind < 3) {
     machine.kill(some_ms(2000));
@@ -146,6 +152,12 @@ void World::inject_fault() {
                         1 + below(20), EIO});
   } else if (kind < 25) {
     tamper_with_files();
+  } else if (kind < 26) {
+    move(machine);
+  } else if (kind < 27) {
+    for (Machine& each : machines_) move(each);
+  } else if (kind < 30) {
+    limit_disk(machine);
   } else if (&machine != &machines_.front() && may_lose_data_) {
     rot(machine);
   }
@@ -161,6 +173,26 @@ void World::cut_network(const Machine& machine) {
     if (ways != 1) network_.cuts.emplace(other.address(), machine.address());
   }
   cuts_end_at_ = clock_.now_ms() + some_ms(3000);
+}
+
+// The other nodes read the new address only when they restart.
+void World::move(Machine& machine) {
+  if (&machine == &machines_.front() || leaders_.empty()) return;
+  machine.kill(some_ms(1000));
+  network_.forget_from(machine.address());
+  config::PeerAddress address = machine.settings.nodes.at(machine.name());
+  address.port = static_cast<std::uint16_t>(config::kPeerPort + below(3));
+  trace("%s moves to %s", machine.name().c_str(), address.text().c_str());
+  settings_.nodes[machine.name()] = address;
+  for (Machine& each : machines_) each.settings.nodes[machine.name()] = address;
+}
+
+// The node misses some changes, and then has little more space than its old files take.
+void World::limit_disk(Machine& machine) {
+  if (&machine == &machines_.front() || leaders_.empty()) return;
+  if (chance(70)) machine.kill(some_ms(3000));
+  machine.disk_may_fill = true;
+  machine.disk->set_capacity(machine.disk->bytes_used() + below(2 * shared_.sizes.fetch_reserve()));
 }
 
 void World::rot(Machine& machine) {
@@ -277,6 +309,7 @@ void World::heal() {
     machine.disk_speed = 100;
     machine.disk->crash_after(0);
     machine.disk->clear_faults();
+    machine.disk->set_capacity(std::uint64_t{1} << 40);
   }
 }
 
@@ -285,7 +318,11 @@ void World::check_logs() {
     const cluster::Consensus* consensus =
         machine.node() == nullptr ? nullptr : machine.node()->consensus();
     if (consensus == nullptr) continue;
-    if (const std::string& found = machine.node()->replica().difference(); !found.empty()) {
+    if (machine.node()->replica().is_incomplete()) {
+      if (&machine == brokers_.leader())
+        throw std::logic_error(machine.name() + " leads with incomplete files");
+      has_discarded_ = true;
+    } else if (const std::string& found = machine.node()->replica().difference(); !found.empty()) {
       if (!has_tampered_ && rotten_file_.empty())
         throw std::logic_error(machine.name() + " wrongly finds that " + found);
       has_found_difference_ = true;
@@ -339,7 +376,10 @@ std::string World::difference() {
   const std::string ignored = awaits_audit_ ? "" : rotten_file_;
   wanted.erase(ignored);
   for (Machine& machine : machines_) {
-    if (&machine != &machines_.front() && members()->find(machine.name()) == nullptr) continue;
+    const cluster::Member* member = members()->find(machine.name());
+    if (&machine != &machines_.front() && member == nullptr) continue;
+    if (member != nullptr && member->address != machine.address())
+      return machine.name() + " is listed with an old address";
     auto files = files_of(*machine.disk);
     files.erase(ignored);
     const auto [own, leaders] =

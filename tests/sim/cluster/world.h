@@ -19,6 +19,7 @@ class World {
   struct Tally {
     std::uint64_t confirmed = 0, takeovers = 0, faults = 0, changes_of_members = 0;
     std::uint64_t differences = 0;  // runs in which a node has found that its files differ
+    std::uint64_t discards = 0;     // runs in which a node has deleted its files to make room
   };
 
   explicit World(std::uint64_t seed);
@@ -30,6 +31,8 @@ class World {
   void step();
   void inject_fault();
   void cut_network(const Machine& machine);
+  void move(Machine& machine);
+  void limit_disk(Machine& machine);
   void rot(Machine& machine);
   void tamper_with_files();
   void restore_old_directory();
@@ -67,6 +70,7 @@ class World {
   Snapshot old_files_;         // an earlier state of the victim's files
   bool has_tampered_ = false;
   bool has_found_difference_ = false;
+  bool has_discarded_ = false;
   Machine* wiped_ = nullptr;
   std::uint64_t wiped_id_ = 0;
   bool standby_was_usable_ = false;

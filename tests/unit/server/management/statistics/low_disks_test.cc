@@ -8,6 +8,7 @@ namespace {
 
 TEST(LowDisks, NamesTheVotersBelowTheLimitAfterTheReserveFullestFirst) {
   replication::Status status;
+  status.reserve_bytes = 30;
   const auto add = [&](const char* name, std::uint64_t free, bool votes) {
     replication::PeerStatus& peer = status.peers.emplace_back();
     peer.name = name;
