@@ -304,8 +304,14 @@ void Node::tick_as_leader() {
   constexpr MonotonicMs kSlowFilesMs = 10'000;
   if (leadership_) leadership_->advance(/*proposes_all=*/true);
   if (!consensus()->may_propose()) return;
-  const Member* successor = find_successor(context_, "");
   const replication::EntryLog& log = replica().log();
+  // The source of a snapshot may have had entries that were never committed. The files count as
+  // consistent only at that index, which no broker would ever write.
+  while (!leadership_ && log.last().index < replica().applied().consistent_from) {
+    context_.consensus->propose(
+        {{}, replication::Entry::Type::kBatch, replication::make_payload("")});
+  }
+  const Member* successor = find_successor(context_, "");
   // If the successor has not stored more than this node, its disk is no faster.
   const bool disk_hangs =
       successor != nullptr &&

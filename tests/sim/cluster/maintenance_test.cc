@@ -114,6 +114,18 @@ TEST_F(Maintenance, ANodeWithIncompleteFilesVotesButIsNotRecovered) {
   EXPECT_EQ(nodes.leader(), nodes.second);
 }
 
+TEST_F(Maintenance, ABrokerStartsAfterASnapshotFromANodeWithUncommittedEntries) {
+  MaintainedCluster nodes;
+  for (Machine& machine : nodes.machines) {
+    machine.kill(0);
+    replication::StoredCheckpoint stored = replication::open_checkpoint(*machine.disk);
+    stored.position.consistent_from = 50;
+    replication::write_checkpoint(*machine.disk, stored, {});
+  }
+  nodes.leaders_disk.reset();
+  EXPECT_TRUE(nodes.run_until(10'000, [&] { return nodes.leaders_disk != nullptr; }));
+}
+
 TEST_F(Maintenance, AFullFollowerKeepsItsFilesAndReturnsWhenTheDataHasShrunk) {
   MaintainedCluster nodes;
   Machine& small = *nodes.third;
