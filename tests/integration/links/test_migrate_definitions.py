@@ -1,4 +1,5 @@
 """How leveretctl migrate makes definitions follow the old broker."""
+import contextlib
 import http.server
 import json
 import threading
@@ -6,7 +7,7 @@ import threading
 import pytest
 from management import EVERYTHING, address_of, eventually
 from migration_tools import Brokers
-from shovel_tools import fill
+from shovel_tools import STREAM, fill
 
 READER = EVERYTHING | {"write": "^$"}
 SESSION = "mqtt-subscription-aqos"
@@ -157,7 +158,11 @@ class DegradedApi(http.server.BaseHTTPRequestHandler):
             del content["listeners"]
             content["disable_stats"] = True
         elif path.startswith("nodes"):
-            content.append({"name": "b", "running": False} if "running" in path else [])
+            content.append({"name": "b", "running": self.server.node_is_back} if "running" in path else [])
+        elif path.startswith("queues"):
+            for queue in content:
+                if queue["type"] == "quorum":
+                    queue["members"] = queue["online"] = [*queue["members"], "b"]
         elif path.startswith("health/checks/port-listener"):
             status, content = 503, {"ports": [self.server.server_port, api.daemon.address[1]]}
         elif path == "definitions":
@@ -170,24 +175,53 @@ class DegradedApi(http.server.BaseHTTPRequestHandler):
         self.wfile.write(body)
 
 
+@contextlib.contextmanager
+def degraded_api(brokers):
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), DegradedApi) as server:
+        server.api, server.node_is_back = brokers.old, False
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            yield server, f"http://guest:guest@127.0.0.1:{server.server_port}"
+        finally:
+            brokers.kill_commands()
+            server.shutdown()
+
+
 def test_a_broker_without_statistics_and_with_a_node_down_is_read_and_nothing_is_removed(brokers):
     bind(brokers.old, "jobs", "k")
     brokers.run()
     brokers.old.add_user("late")
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), DegradedApi) as server:
-        server.api = brokers.old
-        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
-        try:
-            url = f"http://guest:guest@127.0.0.1:{server.server_port}"
-            # Another connection of the same user does not prove that an address is right.
-            brokers.channel(brokers.old)
-            brokers.new("PUT", "cluster-name", {"name": "new"})
-            wrong = "amqp://{}:{}".format(*brokers.new.daemon.address)
-            assert "not the same broker" in brokers.run("--amqp-url", wrong, url=url, code=64)
-            brokers.start(url=url)
-            brokers.await_output("definitions are imported")
-        finally:
-            brokers.kill_commands()
-            server.shutdown()
+    with degraded_api(brokers) as (_, url):
+        # Another connection of the same user does not prove that an address is right.
+        brokers.channel(brokers.old)
+        brokers.new("PUT", "cluster-name", {"name": "new"})
+        wrong = "amqp://{}:{}".format(*brokers.new.daemon.address)
+        assert "not the same broker" in brokers.run("--amqp-url", wrong, url=url, code=64)
+        brokers.start(url=url)
+        brokers.await_output("definitions are imported")
     assert "Leveret keeps it while a part of RabbitMQ is down" in brokers.output()
     assert keys(brokers.new, "jobs") == ["k"] and has(brokers.new, "users/late")
+
+
+def test_queues_without_a_majority_are_not_read_until_their_node_is_back(brokers):
+    old = brokers.channel(brokers.old)
+    for queue, arguments in {"log": STREAM, "votes": {"x-queue-type": "quorum"}, "jobs": {}, "lost": {}}.items():
+        old.queue(queue, durable=True, arguments=arguments)
+        fill(old, queue, range(3))
+    with degraded_api(brokers) as (server, url):
+        brokers.start("--move", "jobs|votes", url=url)
+        for text in ["node b is down", "To move: 6 messages in 3 queues, and about 0 messages in 1 stream",
+                     "'log' in vhost '/' is down in RabbitMQ. Start b.", "'votes' in vhost '/' is down in RabbitMQ"]:
+            brokers.await_output(text)
+        brokers.old("DELETE", "queues/%2F/lost")
+        brokers.await_output("disappeared from RabbitMQ. When it was last seen, it had 3 messages")
+        brokers.await_depth("jobs", 3)
+        assert old.ready("votes") == 3
+        server.node_is_back = True
+        old.connection.close()
+        assert "Moved 9 messages in this run" in brokers.end()
+
+        for queue in ("log", "votes"):
+            brokers.old("DELETE", "queues/%2F/" + queue)
+        server.node_is_back = False
+        assert "node b could not be checked" in brokers.run(url=url)

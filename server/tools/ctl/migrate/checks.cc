@@ -80,6 +80,12 @@ class Inspection {
 
   std::string run() {
     check_access();
+    for (const std::string& node : old_.nodes().stopped) {
+      findings_.notes.push_back(
+          fmt::format("RabbitMQ's node {} is down. The bindings of its queues may be missing in "
+                      "Leveret until it is back, so do not move their publishers yet.",
+                      node));
+    }
     const std::map<QueueName, QueueFacts> there = new_.queues();
     for (const ShovelStatus& shovel : new_.shovels()) shovels_[shovel.name] = shovel;
     for (const QueueFacts& queue : queues_) {
@@ -164,8 +170,11 @@ class Inspection {
 
   void check_queue(const QueueFacts& queue, const QueueFacts* twin) {
     if (queue.is_temporary()) return check_temporary_queue(queue);
+    if (queue.is_down())
+      note(queue,
+           "The messages of a queue that is down are not counted, and move when it is back.");
     if (queue.is_stream()) return check_stream(queue, twin);
-    const OldBroker::Depth depth = old_.depth(queue.id());
+    const OldBroker::Depth depth = queue.is_down() ? OldBroker::Depth() : old_.depth(queue.id());
     ++plain_queues_;
     queued_ += depth.ready;
     bytes_ += queue.figure("message_bytes") + depth.ready * kStoredMessageOverhead;
@@ -212,7 +221,7 @@ class Inspection {
   }
 
   void check_stream(const QueueFacts& stream, const QueueFacts* twin) {
-    const StreamEnd end = old_.stream_end(stream.id());
+    const StreamEnd end = stream.is_down() ? StreamEnd() : old_.stream_end(stream.id());
     const bool is_empty_there = twin == nullptr || twin->figure("next_offset") == 0;
     std::optional<std::int64_t> copied = new_.saved_offset(stream.id());
     if (const auto at = shovels_.find(new_.name_for(stream.id())); at != shovels_.end())
@@ -220,12 +229,12 @@ class Inspection {
     const std::int64_t left = std::clamp<std::int64_t>(
         end.offset - (is_empty_there ? 0 : copied.value_or(0)), 0, end.offset);
     // Retention may have removed the first messages. A count of 0 is merely stale.
-    const std::int64_t count = old_.depth(stream.id()).ready;
+    const std::int64_t count = stream.is_down() ? 0 : old_.depth(stream.id()).ready;
     const std::int64_t messages = count > 0 ? std::min(left, count) : left;
     ++streams_;
     streamed_ += messages;
     bytes_ += messages * (end.message_bytes + kStoredMessageOverhead);
-    if (!is_empty_there && !copied && end.offset > 0) {
+    if (!is_empty_there && !copied && (end.offset > 0 || stream.is_down())) {
       findings_.problems.push_back(fmt::format(
           "The {} already has messages in Leveret, which this command has not copied. All messages "
           "of RabbitMQ's stream would be appended to them.",

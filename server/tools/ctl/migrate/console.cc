@@ -43,7 +43,7 @@ void Console::clear() {
 void Console::show(const std::string& progress, std::vector<std::string> waits) {
   constexpr std::size_t kWaitsShown = 6;
   if (quiet_) return;
-  if (waits.size() > kWaitsShown) {
+  if (waits.size() > kWaitsShown + 1) {
     const std::size_t more = waits.size() - kWaitsShown;
     waits.resize(kWaitsShown);
     waits.push_back(fmt::format("There are {} more reasons.", more));

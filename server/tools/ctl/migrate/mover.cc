@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 #include <optional>
 
+#include "server/tools/ctl/interaction.h"
 #include "server/tools/ctl/migrate/delivery_limits.h"
 
 namespace leveret::ctl::migration {
@@ -120,6 +121,12 @@ bool Mover::list_queues() {
                             : queue.sum("message_stats", {"deliver", "deliver_no_ack"}) > 0;
     if (job.update(std::move(queue), steady_clock::now())) note_reader(job);
   }
+  for (const auto& [id, job] : jobs_) {
+    if (jobs.contains(id) || job.ready == 0 || job.consumers > 0) continue;
+    note(fmt::format(
+        "The {} has disappeared from RabbitMQ. When it was last seen, it had {} to move.",
+        job.facts.shown(), count_of(job.ready, "message")));
+  }
   jobs_ = std::move(jobs);
   if (found_new) read_copies_at_ = read_routes_at_ = {};
   list_at_ = repeat_at(start, seconds(2));
@@ -216,15 +223,20 @@ void Mover::measure(Job& job) {
   const QueueName& id = job.facts.id();
   const bool has_shovel = shovels_.contains(id);
   const Time start = steady_clock::now();
+  // Finding the end costs a chunk of messages, so a running shovel is given time to reach it.
+  const bool reads_end =
+      job.facts.is_stream() && !job.facts.is_down() &&
+      (!has_shovel || (job.next_offset >= job.end_offset && start >= job.read_end_at));
+  // RabbitMQ takes about 25 s to refuse a stream that is down, and all other queues would wait.
+  if (reads_end) job.facts.apply_node_states(old_.nodes());
   job.obstacle.clear();
   try {
     if (job.facts.is_down()) {
-      job.obstacle = fmt::format("The {} is down in RabbitMQ. Start its nodes.", job.facts.shown());
+      job.obstacle = job.facts.describe_down();
     } else if (!clients_.may_connect(id.vhost)) {
       job.obstacle = clients_.describe_limit(id.vhost);
     } else if (job.facts.is_stream()) {
-      // Finding the end costs a chunk of messages, so a running shovel is given time to reach it.
-      if (!has_shovel || (job.next_offset >= job.end_offset && start >= job.read_end_at)) {
+      if (reads_end) {
         job.end_offset = old_.stream_end(id).offset;
         job.read_end_at = steady_clock::now() + seconds(1);
       }

@@ -67,14 +67,11 @@ std::vector<std::string> Mover::waits() const {
 // AMQP counts neither dead letters that wait for their target, nor the messages of a quorum queue
 // that has no leader.
 std::string Mover::uncounted_messages() const {
-  std::string stopped_node;
-  for (const JsonFields& node : old_.list("nodes?columns=name,running")) {
-    if (node.has("running") && !node.flag("running")) stopped_node = node.text("name");
-  }
+  const std::vector<std::string> stopped = old_.nodes().stopped;
   for (const auto& [id, job] : jobs_) {
-    if (!stopped_node.empty() && job.facts.type() != "classic" && !job.facts.row().has("online")) {
+    if (!stopped.empty() && job.facts.type() != "classic" && !job.facts.row().has("online")) {
       return fmt::format("RabbitMQ does not report whether the {} has a majority. Start node {}.",
-                         job.facts.shown(), stopped_node);
+                         job.facts.shown(), stopped.back());
     }
     if (job.facts.is_stream() || job.refused || job.lacks_room || routes_.is_fed_by_broker(id))
       continue;
@@ -113,6 +110,12 @@ std::vector<std::string> Mover::left_behind() {
 }
 
 void Mover::close_balances() {
+  for (const std::string& node : old_.nodes().stopped) {
+    note(
+        fmt::format("RabbitMQ's node {} could not be checked. Make sure that it is stopped, and "
+                    "not just cut off from the other nodes.",
+                    node));
+  }
   for (const auto& [id, job] : jobs_) {
     const std::string shown = job.facts.shown();
     if (job.ready > 0 && routes_.is_fed_by_broker(id)) {

@@ -154,10 +154,20 @@ std::string OldBroker::shovel_uri(const std::string& vhost) const {
                      options.empty() ? "" : "?", encode_query(options));
 }
 
+ClusterNodes OldBroker::nodes() const {
+  ClusterNodes all;
+  for (const JsonFields& node : list("nodes?columns=name,running")) {
+    const bool is_stopped = node.has("running") && !node.flag("running");
+    (is_stopped ? all.stopped : all.running).push_back(node.text_or("name"));
+  }
+  return all;
+}
+
 std::vector<QueueFacts> OldBroker::queues() const {
+  const ClusterNodes states = nodes();
   std::vector<QueueFacts> all;
   for (JsonFields& row : list(fmt::format("queues?{}", QueueFacts::kColumns)))
-    all.emplace_back(std::move(row));
+    all.emplace_back(std::move(row)).apply_node_states(states);
   return all;
 }
 

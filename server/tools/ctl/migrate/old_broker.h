@@ -46,6 +46,7 @@ class OldBroker {
   // The `src-uri` of a shovel. It holds the password.
   std::string shovel_uri(const std::string& vhost) const;
 
+  ClusterNodes nodes() const;
   std::vector<QueueFacts> queues() const;
   // The connections that are open now, apart from those of this object.
   std::int64_t count_other_connections() const;

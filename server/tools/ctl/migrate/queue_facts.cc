@@ -23,9 +23,28 @@ bool QueueFacts::is_temporary() const {
 }
 
 bool QueueFacts::is_down() const {
+  if (lacks_majority_) return true;
   const std::size_t members = row_.words("members").size();
   if (members > 0 && row_.has("online") && 2 * row_.words("online").size() <= members) return true;
   return has_word(std::array{"down", "crashed", "stopped", "minority"}, row_.text_or("state"));
+}
+
+void QueueFacts::apply_node_states(const ClusterNodes& nodes) {
+  stopped_nodes_ = nodes.stopped;
+  if (nodes.stopped.empty() || type() == "classic") return;
+  const auto members = row_.words("members");
+  const auto stopped = std::ranges::count_if(
+      members, [&nodes](const std::string& node) { return has_word(nodes.stopped, node); });
+  lacks_majority_ = stopped > 0 && 2 * stopped >= std::ssize(members);
+  // Every stream also needs RabbitMQ's stream coordinator, which has a member on each node.
+  if (is_stream() || members.empty())
+    lacks_majority_ |= nodes.stopped.size() >= nodes.running.size();
+}
+
+std::string QueueFacts::describe_down() const {
+  return fmt::format(
+      "The {} is down in RabbitMQ. Start {}.", shown(),
+      stopped_nodes_.empty() ? "its nodes" : fmt::to_string(fmt::join(stopped_nodes_, ", ")));
 }
 
 std::int64_t QueueFacts::figure(std::string_view column) const {

@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/tools/ctl/invocation.h"
 
@@ -25,6 +26,11 @@ struct QueueName {
   auto operator<=>(const QueueName&) const = default;
   // "queue 'jobs' in vhost '/'"
   std::string shown(std::string_view kind = "queue") const;
+};
+
+// The names of a cluster's nodes. A node that is cut off from the others counts as stopped.
+struct ClusterNodes {
+  std::vector<std::string> running, stopped;
 };
 
 // One row of GET /api/queues. RabbitMQ's figures are several seconds old, and 0 for a new queue.
@@ -48,6 +54,10 @@ class QueueFacts {
   bool is_temporary() const;
   // Its process or its majority is missing, so its message count means nothing.
   bool is_down() const;
+  // Corrects is_down(). The row of a stream can lack its members, or show stopped ones as online.
+  void apply_node_states(const ClusterNodes& nodes);
+  // A sentence that says which nodes to start. REQUIRES: is_down().
+  std::string describe_down() const;
   // A column with a number; 0 if it is missing.
   std::int64_t figure(std::string_view column) const;
   // The sum of these numbers in a column that is an object.
@@ -67,6 +77,8 @@ class QueueFacts {
  private:
   JsonFields row_;
   QueueName id_;
+  std::vector<std::string> stopped_nodes_;  // of the whole cluster
+  bool lacks_majority_ = false;
 };
 
 }  // namespace leveret::ctl::migration
