@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <cstdlib>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_settings.h"
 #include "protocol/base/url.h"
+#include "protocol/base/words.h"
 
 // The sections `tls` and `auth`.
 
@@ -36,6 +38,28 @@ std::string read_http_url(const YamlValue& value) {
     value.fail("is not a URL; expected http://HOST/PATH or https://HOST/PATH");
   }
   return value.text();
+}
+
+// Returns the hosts, separated by commas.
+std::string read_no_proxy(const std::optional<YamlValue>& value) {
+  if (!value) {
+    const char* hosts = std::getenv("no_proxy");
+    if (hosts == nullptr) hosts = std::getenv("NO_PROXY");
+    // The environment may exempt hosts, but may not turn off the proxy that the file asks for.
+    return hosts == nullptr || std::string_view(hosts) == "*" ? "" : hosts;
+  }
+  if (value->node().kind == YamlNode::Kind::kNull) return "";
+  std::string hosts;
+  for (const std::string& entry : value->names()) {
+    for (const std::string& host : split_words(entry, ", ")) {
+      // libcurl would never match these, and the proxy would get the passwords.
+      if (std::count(host.begin(), host.end(), ':') == 1 || host.find("://") != std::string::npos ||
+          host.find_first_of("*[") != std::string::npos)
+        value->fail("expects host names, domains or addresses, without scheme, port or wildcard");
+      hosts += (hosts.empty() ? "" : ",") + host;
+    }
+  }
+  return hosts;
 }
 
 // An empty text means no proxy, so that a file can say ${HTTPS_PROXY:-}. The error does not repeat
@@ -198,6 +222,9 @@ AuthSettings read_auth(const YamlValue& value) {
     if (result.http) result.http->proxy_url = url;
     if (result.oauth2) result.oauth2->proxy_url = url;
   }
+  const std::string no_proxy = read_no_proxy(fields.find("no_proxy"));
+  if (result.http) result.http->no_proxy = no_proxy;
+  if (result.oauth2) result.oauth2->no_proxy = no_proxy;
   if (const auto backends = fields.find("backends")) read_backend_list(*backends, &result);
   if (const auto mechanisms = fields.find("mechanisms")) {
     result.methods.mechanisms.clear();

@@ -202,6 +202,7 @@ inline constexpr YamlKey kAuthKeys[] = {
     {"http", 0, &kHttpAuth},
     {"oauth2", 0, &kOAuth},
     {"proxy", kText},
+    {"no_proxy", kText | kList},
 };
 inline constexpr YamlMapping kAuth{"auth", kAuthKeys};
 

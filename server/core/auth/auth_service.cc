@@ -40,11 +40,13 @@ std::shared_ptr<const TlsContext> tls_for_service(const config::HttpAuthSettings
 }  // namespace
 
 AuthService::AuthService(config::HttpAuthSettings settings)
-    : settings_(std::move(settings)), client_(tls_for_service(settings_), settings_.proxy_url) {}
+    : settings_(std::move(settings)),
+      client_(tls_for_service(settings_), settings_.proxy_url, settings_.no_proxy) {}
 
 void AuthService::continue_from(const AuthService& before) {
   config::HttpAuthSettings old = before.settings_;
   old.proxy_url = settings_.proxy_url;
+  old.no_proxy = settings_.no_proxy;
   if (settings_ == old) generation_ = before.generation_;
 }
 

@@ -27,7 +27,8 @@ TokenIssuer::TokenIssuer(config::OAuthSettings settings, const Clock& clock)
   if (settings_.fetches_keys()) published_ = std::make_shared<PublishedKeys>(settings_, clock);
   if (settings_.makes_requests()) {
     http_ = std::make_shared<OutboundClient>(
-        std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file}), settings_.proxy_url);
+        std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file}), settings_.proxy_url,
+        settings_.no_proxy);
   }
 }
 
@@ -36,6 +37,7 @@ void TokenIssuer::continue_from(const TokenIssuer& before) {
     published_ = before.published_;
   config::OAuthSettings old = before.settings_;
   old.proxy_url = settings_.proxy_url;
+  old.no_proxy = settings_.no_proxy;
   if (settings_ == old && files_digest_ == before.files_digest_) generation_ = before.generation_;
 }
 

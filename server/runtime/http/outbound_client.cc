@@ -47,9 +47,9 @@ class CurlTransfer {
     set(CURLOPT_SSL_CTX_DATA, tls == nullptr ? nullptr : SSL_CTX_get_cert_store(tls->native()));
   }
 
-  void use_proxy(const std::optional<Url>& proxy) {
+  void use_proxy(const std::optional<Url>& proxy, const std::string& no_proxy) {
     // An empty text keeps libcurl from reading http_proxy, no_proxy and the like.
-    set(CURLOPT_NOPROXY, "");
+    set(CURLOPT_NOPROXY, no_proxy.c_str());
     if (!proxy) return set(CURLOPT_PROXY, "");
     Url address = *proxy;
     // The default of libcurl is 1080.
@@ -144,8 +144,11 @@ class CurlTransfer {
 
 }  // namespace
 
-OutboundClient::OutboundClient(std::shared_ptr<const TlsContext> tls, const std::string& proxy)
-    : tls_(std::move(tls)), proxy_(proxy.empty() ? std::nullopt : parse_url(proxy)) {
+OutboundClient::OutboundClient(std::shared_ptr<const TlsContext> tls, const std::string& proxy,
+                               std::string no_proxy)
+    : tls_(std::move(tls)),
+      proxy_(proxy.empty() ? std::nullopt : parse_url(proxy)),
+      no_proxy_(std::move(no_proxy)) {
   if (!proxy.empty() && !proxy_) throw std::runtime_error("the proxy's URL is not valid");
   // A missing library must stop the start or the reload, and not the first login.
   curl_library();
@@ -157,7 +160,7 @@ OutboundResponse OutboundClient::fetch(const OutboundRequest& request) const {
   {
     CurlTransfer transfer(handle.get());
     transfer.trust(tls_.get());
-    transfer.use_proxy(proxy_);
+    transfer.use_proxy(proxy_, no_proxy_);
     response = transfer.send(request);
   }
   keep_handle(std::move(handle));

@@ -33,8 +33,10 @@ class OutboundClient {
  public:
   // `tls` has the authorities that are trusted, for servers and for an HTTPS proxy. If it is null,
   // no TLS handshake succeeds. `proxy` is a valid http or https URL, or empty for no proxy.
+  // `no_proxy` lists the hosts that are reached directly, separated by commas.
   // Throws std::runtime_error if libcurl cannot be loaded.
-  OutboundClient(std::shared_ptr<const TlsContext> tls, const std::string& proxy);
+  OutboundClient(std::shared_ptr<const TlsContext> tls, const std::string& proxy,
+                 std::string no_proxy);
 
   // Returns a response of any status. Throws std::runtime_error if no complete response arrives.
   // The error does not contain the URL's query or password.
@@ -49,6 +51,7 @@ class OutboundClient {
 
   const std::shared_ptr<const TlsContext> tls_;
   const std::optional<Url> proxy_;
+  const std::string no_proxy_;
   mutable Mutex mutex_;
   mutable std::vector<Handle> idle_ LV_GUARDED_BY(mutex_);
 };

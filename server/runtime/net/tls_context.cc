@@ -180,6 +180,8 @@ TlsContext::TlsContext(const TlsClientSettings& settings) {
   } else {
     require_tls(SSL_CTX_load_verify_file(context, settings.ca_file.c_str()),
                 "the authorities in " + settings.ca_file);
+    // The file may have an intermediate authority without its root. libcurl shares only the store.
+    X509_STORE_set_flags(SSL_CTX_get_cert_store(context), X509_V_FLAG_PARTIAL_CHAIN);
   }
 }
 

@@ -16,6 +16,11 @@ KEY = Key("one")
 RELOADED = "configuration reloaded"
 
 
+@pytest.fixture(autouse=True)
+def no_exempt_hosts(monkeypatch):
+    monkeypatch.setenv("no_proxy", "")
+
+
 def allow(*_):
     return "allow management"
 
@@ -87,6 +92,30 @@ def test_only_the_configuration_chooses_a_proxy(start_daemon, monkeypatch):
         assert proxy.seen == [("POST", service.url + "/user", "Basic " + base64.b64encode(b"me:p@ss").decode())]
         daemon.reload(json.dumps({"auth": settings}), RELOADED)
         assert (login_status(daemon, "other"), len(service.requests)) == (200, 2)
+
+
+def test_hosts_can_be_exempt_from_the_proxy(start_daemon, monkeypatch, tmp_path):
+    with serve(allow) as service, serve_proxy() as proxy:
+        settings = service.as_auth_service() | {"proxy": proxy.url}
+        monkeypatch.setenv("no_proxy", "127.0.0.1")
+        daemon = start_daemon(json.dumps({"auth": settings}))
+        assert (login_status(daemon), len(service.requests), len(proxy.seen)) == (200, 1, 0)
+        for user, hosts, direct in [("a", [], 1), ("b", ["other.test", "127.0.0.1"], 2)]:
+            daemon.reload(json.dumps({"auth": settings | {"no_proxy": hosts}}), RELOADED)
+            assert (login_status(daemon, user), len(service.requests), len(proxy.seen)) == (200, direct, 1)
+    assert "without scheme" in check_config(tmp_path, "auth: {no_proxy: 'localhost:80'}", name="leveret.yaml")[1]
+
+
+def test_an_intermediate_authority_is_trusted_without_its_root(start_daemon, tmp_path):
+    with serve(allow, tmp_path) as service:
+        for name, issuer, extension in [("middle", "ca", "basicConstraints=CA:TRUE"),
+                                        ("server", "middle", "subjectAltName=IP:127.0.0.1")]:
+            subprocess.run(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {name}.key "
+                           f"-out {name}.pem -CA {issuer}.pem -CAkey {issuer}.key -subj /CN={name} "
+                           f"-addext {extension}".split(), cwd=tmp_path, check=True)
+        service.socket.context.load_cert_chain(tmp_path / "server.pem", tmp_path / "server.key")
+        daemon = start_daemon(json.dumps({"auth": service.as_auth_service(ca=str(tmp_path / "middle.pem"))}))
+        assert login_status(daemon) == 200
 
 
 def test_keys_come_through_a_tunnel_and_their_server_is_verified(start_daemon, tmp_path):
