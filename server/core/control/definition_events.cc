@@ -19,6 +19,19 @@ LifecycleEvent binding_event(LifecycleEvent::Kind kind, const Vhost& vhost,
                     .take()};
 }
 
+void emit_user_limits_event(Turn& turn, const config::UserLimits& before,
+                            const config::UserDefinition& user) {
+  using enum LifecycleEvent::Kind;
+  const config::UserLimits& limits = user.limits;
+  if (limits == before) return;
+  FieldTableBuilder fields;
+  fields.string("username", user.name).string("name", "limits");
+  if (limits.max_connections >= 0) fields.int64("max-connections", limits.max_connections);
+  if (limits.max_channels >= 0) fields.int64("max-channels", limits.max_channels);
+  turn.emit_final(
+      {limits == config::UserLimits() ? kUserLimitsCleared : kUserLimitsSet, fields.take()});
+}
+
 void emit_user_events(Turn& turn, const config::Catalog& before, const config::Catalog& after) {
   using enum LifecycleEvent::Kind;
   each_difference(before.users, after.users, [&](const auto&, const auto* old, const auto* fresh) {
@@ -33,6 +46,7 @@ void emit_user_events(Turn& turn, const config::Catalog& before, const config::C
     if (old != nullptr && old->password_hash != fresh->password_hash)
       fields.boolean(fresh->password_hash.empty() ? "password_cleared" : "password_changed", true);
     turn.emit_final({old == nullptr ? kUserCreated : kUserChanged, fields.take()});
+    emit_user_limits_event(turn, old == nullptr ? config::UserLimits() : old->limits, *fresh);
   });
 }
 
@@ -98,7 +112,7 @@ void emit_limits_event(Turn& turn, const config::VhostLimits& before,
       {limits == config::VhostLimits() ? kVhostLimitsCleared : kVhostLimitsSet, fields.take()});
 }
 
-std::string new_vhost_fields(const config::VhostDefinition& vhost) {
+std::string vhost_event_fields(const config::VhostDefinition& vhost) {
   std::string tags;
   for (const std::string& tag : vhost.tags) protocol::append_array_string(tags, tag);
   FieldTableBuilder fields;
@@ -107,6 +121,7 @@ std::string new_vhost_fields(const config::VhostDefinition& vhost) {
                 vhost.default_queue_type.empty() ? "undefined" : vhost.default_queue_type);
   const std::string metadata(fields.bytes());
   fields.string("name", vhost.name).table("metadata", metadata).boolean("tracing", vhost.tracing);
+  fields.boolean("deletion_protection", vhost.protected_from_deletion);
   return fields.boolean("protected_from_deletion", vhost.protected_from_deletion).take();
 }
 
@@ -166,8 +181,12 @@ void emit_catalog_events(Turn& turn, const config::Catalog& before, const config
   using enum LifecycleEvent::Kind;
   each_difference(
       before.vhosts, after.vhosts, [&](const auto& key, const auto* old, const auto* fresh) {
-        if (old != nullptr && fresh != nullptr) return emit_limits_event(turn, old->limits, *fresh);
-        if (fresh != nullptr) return turn.emit_final({kVhostCreated, new_vhost_fields(*fresh)});
+        if (old != nullptr && fresh != nullptr) {
+          if (vhost_event_fields(*old) != vhost_event_fields(*fresh))
+            turn.emit_final({kVhostUpdated, vhost_event_fields(*fresh)});
+          return emit_limits_event(turn, old->limits, *fresh);
+        }
+        if (fresh != nullptr) return turn.emit_final({kVhostCreated, vhost_event_fields(*fresh)});
         turn.emit_final({kVhostDeleted, FieldTableBuilder().string("name", key[0]).take()});
       });
   emit_user_events(turn, before, after);

@@ -11,8 +11,9 @@ bool AuditLog::wants_events() const {
 
 void AuditLog::on_event(const LifecycleEvent& event) {
   using enum LifecycleEvent::Kind;
-  // Logins and alarms have log lines of their own.
-  for (const auto kind : {kLoginSucceeded, kLoginFailed, kAlarmSet, kAlarmCleared}) {
+  // Logins, alarms and links have log lines of their own.
+  for (const auto kind : {kLoginSucceeded, kLoginFailed, kAlarmSet, kAlarmCleared, kShovelStatus,
+                          kShovelRemoved, kFederationLinkStatus, kFederationLinkRemoved}) {
     if (event.kind == kind) return;
   }
   log_of(LogArea::kAudit)

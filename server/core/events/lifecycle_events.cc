@@ -35,6 +35,13 @@ std::string_view LifecycleEvent::name() const {
                                      "vhost.limits.cleared",
                                      "user.authentication.success",
                                      "user.authentication.failure",
+                                     "vhost.updated",
+                                     "user.limits.set",
+                                     "user.limits.cleared",
+                                     "shovel.worker.status",
+                                     "shovel.worker.removed",
+                                     "federation.link.status",
+                                     "federation.link.removed",
                                      "alarm.set",
                                      "alarm.cleared"};
   static_assert(kNames.size() == static_cast<std::size_t>(Kind::kAlarmCleared) + 1);
@@ -45,6 +52,12 @@ void LifecycleEvents::publish(const LifecycleEvent& event) const {
   for (const auto& subscriber : subscribers_) {
     if (subscriber->wants_events()) subscriber->on_event(event);
   }
+}
+
+void post_event(Loops& loops, LifecycleEvent event) {
+  if (!lifecycle_events(loops.control()).are_wanted()) return;
+  loops.control().post(
+      [event = std::move(event)](Loop& control) { lifecycle_events(control).publish(event); });
 }
 
 void emit_alarm_events(Loop& from, std::string_view before, std::string_view after) {

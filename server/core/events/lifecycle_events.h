@@ -46,6 +46,13 @@ struct LifecycleEvent {
     kVhostLimitsCleared,
     kLoginSucceeded,
     kLoginFailed,
+    kVhostUpdated,
+    kUserLimitsSet,
+    kUserLimitsCleared,
+    kShovelStatus,
+    kShovelRemoved,
+    kFederationLinkStatus,
+    kFederationLinkRemoved,
     kAlarmSet,
     kAlarmCleared,
   };
@@ -92,6 +99,9 @@ inline LifecycleEvents& lifecycle_events(const Loop& any_loop) {
 
 // `before` and `after` are the reasons for which publishers are blocked, such as "low on disk".
 void emit_alarm_events(Loop& from, std::string_view before, std::string_view after);
+
+// Emits an event from a thread that is none of `loops`.
+void post_event(Loops& loops, LifecycleEvent event);
 
 // For a change that is never stored, and so cannot be rolled back. Changes of definitions use
 // Turn::emit(). add_fields(FieldTableBuilder&) runs only if the event is wanted.

@@ -70,6 +70,8 @@ std::vector<std::string> user_event_keys(const LifecycleEvent& event) {
 std::vector<std::string> rabbitmq_event_keys(const LifecycleEvent& event) {
   using enum LifecycleEvent::Kind;
   if (event.kind == kUserCreated || event.kind == kUserChanged) return user_event_keys(event);
+  if (event.kind == kPolicyCleared && event_flag(event, "operator"))
+    return {"policy.cleared", "operator.policy.cleared"};
   if (event.kind != kPermissionSet && event.kind != kPermissionCleared)
     return {std::string(event.name())};
   const bool for_topics = protocol::FieldTable(event.fields).find("exchange").has_value();
@@ -93,7 +95,7 @@ std::string rabbitmq_event_headers(const LifecycleEvent& event, const std::strin
   if (event.kind == kQueueCreated) add_queue_placement(event, node, headers);
   // Its consumers have been cancelled before, and have events of their own.
   if (event.kind == kChannelClosed) headers.int64("consumer_count", 0);
-  if (event.kind == kVhostCreated)
+  if (event.kind == kVhostCreated || event.kind == kVhostUpdated)
     headers.table("cluster_state", protocol::FieldTableBuilder().string(node, "running").bytes());
   std::string_view actor = event.actor;
   if (fields.find("connection_id")) {
