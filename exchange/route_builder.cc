@@ -125,7 +125,10 @@ BindingRecord* RouteBuilder::State::find_binding(const Binding& binding) const {
 }
 
 void RouteBuilder::State::remove_binding(BindingRecord& record) {
-  edit(*record.source).matcher->remove(bound_key(record));
+  Exchange& exchange = edit(*record.source);
+  exchange.matcher->remove(bound_key(record));
+  --(record.destination->destination.is_exchange() ? exchange.exchange_bindings
+                                                   : exchange.queue_bindings);
   if (record.source->is_router) rules.remove(record);
   if (has_ambiguous_argument(record.arguments.view())) --record.source->ambiguous_bindings;
   MqttFilters::count_binding(record, -1, &tables);
@@ -253,7 +256,9 @@ bool RouteBuilder::bind(const Binding& binding) {
   if (source->is_router) state_->rules.add(record);
   if (has_ambiguous_argument(binding.arguments)) ++source->ambiguous_bindings;
   MqttFilters::count_binding(record, +1, &state_->tables);
-  state_->edit(*source).matcher->add(bound_key(record));
+  Exchange& exchange = state_->edit(*source);
+  exchange.matcher->add(bound_key(record));
+  ++(binding.to_exchange ? exchange.exchange_bindings : exchange.queue_bindings);
   return true;
 }
 

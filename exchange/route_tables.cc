@@ -37,7 +37,9 @@ Exchange::Exchange(const Exchange& other)
       history(other.history),
       name(other.name),
       is_filter(other.is_filter),
-      expected_discards(other.expected_discards) {}
+      expected_discards(other.expected_discards),
+      queue_bindings(other.queue_bindings),
+      exchange_bindings(other.exchange_bindings) {}
 
 void Exchange::set_alternate(const std::optional<std::string>& exchange) {
   alternate = SharedString(exchange.value_or(std::string()));

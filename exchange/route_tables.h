@@ -46,6 +46,8 @@ class Exchange : public RefCounted {
   // A message that matches no binding here is normal, and not a sign of a mistake.
   bool is_filter = false;
   config::DiscardReasons expected_discards;
+  std::size_t queue_bindings = 0;
+  std::size_t exchange_bindings = 0;
 };
 
 inline void intrusive_ptr_add_ref(const Exchange* exchange) {

@@ -65,8 +65,10 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
 
 ErrorResult IncomingPublish::check_changed(std::string_view reply_address,
                                            queue::Message::Parts* parts) {
-  repeatable_ = false;
-  if (!has_fixed_queue()) {
+  const bool stamps = !has_fixed_queue() && connection_.settings().stamps.any();
+  waits_for_room_ = should_wait_for_room();
+  repeatable_ = !has_fixed_queue() && !stamps && !waits_for_room_;
+  if (stamps) {
     Loop& loop = connection_.loop();
     stamped_properties_ = stamp_properties(parts->properties, connection_.settings().stamps,
                                            loop.wall_ms(), routes_of(loop).node());
@@ -84,6 +86,14 @@ ErrorResult IncomingPublish::check_changed(std::string_view reply_address,
     require_all_ = false;
   }
   return std::nullopt;
+}
+
+bool IncomingPublish::should_wait_for_room() const {
+  if (terms_.waits_for_room == WaitsForRoom::kNever) return false;
+  if (terms_.waits_for_room == WaitsForRoom::kAlways || exchange_.empty()) return true;
+  const auto* found = connection_.client().vhost()->routes->tables().find_exchange(exchange_);
+  return found != nullptr && (found->queue_bindings != 1 || found->exchange_bindings > 0 ||
+                              !found->alternate.view().empty());
 }
 
 void IncomingPublish::redirect_to_fixed_queue() {
@@ -340,14 +350,8 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
   routed.remember(message);
   if (publish.gather != nullptr) [[unlikely]]
     gathers_of(connection_.loop()).open(std::move(publish.gather), queues->size());
-  std::vector<QueueId> with_ledger;
-  // A deduplicating exchange would take the ledger for a queue that has accepted the message.
-  if (publish.ledger != nullptr && (!queues->empty() || publish.replied || !publish.claims))
-      [[unlikely]] {
-    with_ledger = *queues;
-    with_ledger.push_back(*publish.ledger);
-    queues = &with_ledger;
-  }
+  if (publish.ledger != nullptr || waits_for_room_) [[unlikely]]
+    return hand_out_rare(publish, !queues->empty() || publish.replied, seq);
   return hand_out(message, *queues, seq, publish.claims);
 }
 
@@ -363,6 +367,27 @@ Submitted IncomingPublish::enqueue(RoutedPublish& publish, const Routed& routed,
     return {keep_unroutable(publish, routed, seq), false};
   }
   return {give_to_queues(publish, routed, seq), is_routed, std::move(returned)};
+}
+
+Published IncomingPublish::hand_out_rare(const RoutedPublish& publish, bool is_routed,
+                                         std::uint64_t seq) {
+  if (publish.ledger != nullptr) {
+    std::vector<QueueId> with_ledger = *publish.queues;
+    // A deduplicating exchange would take the ledger for a queue that has accepted the message.
+    if (is_routed || !publish.claims) with_ledger.push_back(*publish.ledger);
+    return hand_out(publish.message, with_ledger, seq, publish.claims);
+  }
+  const std::vector<QueueId>& queues = *publish.queues;
+  if (queues.size() > 1 && socket_ != nullptr) socket_->note_fan_out(queues.size());
+  Loop& loop = connection_.loop();
+  const ChannelAddress from{connection_.id(), loop.index(), terms_.channel, terms_.generation};
+  const exchange::RouteTables* routes = &connection_.client().vhost()->routes->tables();
+  const Published published =
+      publish.claims ? publish_deduplicated(loop, from, seq, publish.message, queues, routes,
+                                            publish.claims, /*waits_for_room=*/true)
+                     : publish_or_wait(loop, from, seq, publish.message, queues, routes);
+  if (socket_ != nullptr) socket_->note_published(published);
+  return published;
 }
 
 const std::vector<QueueId>& IncomingPublish::find_queues(queue::MessageRef* message,

@@ -24,6 +24,14 @@ namespace leveret::server {
 
 using Claims = std::shared_ptr<exchange::DeduplicationClaims>;
 
+// Whether a message waits for room in a full queue instead of being refused. Links ask for this,
+// because a retry would hold up their other routes and give the other queues a duplicate.
+enum class WaitsForRoom : std::uint8_t {
+  kNever,
+  kIfExchangeIsShared,  // not if the exchange leads to only one queue, where backpressure is better
+  kAlways,
+};
+
 // How a publisher's protocol differs from others.
 struct PublisherTerms {
   ChannelId channel = {};  // with `generation`: where outcomes are sent
@@ -31,6 +39,7 @@ struct PublisherTerms {
   const ClientProtocol* protocol = nullptr;  // for the metrics; null: AMQP 0-9-1
   bool expects_unroutable = false;           // such a message is not reported as lost
   bool returns_duplicates = true;            // of a deduplicating exchange, if they are mandatory
+  WaitsForRoom waits_for_room = WaitsForRoom::kNever;
 };
 
 // A message between routing and its queues.
@@ -150,6 +159,10 @@ class IncomingPublish {
   }
   bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
+  bool should_wait_for_room() const;
+  // In place of hand_out(), for a message that has a ledger or waits for room.
+  [[gnu::noinline]] Published hand_out_rare(const RoutedPublish& publish, bool is_routed,
+                                            std::uint64_t seq);
   // The end of check() if changes_messages_ is set.
   [[gnu::noinline]] ErrorResult check_changed(std::string_view reply_address,
                                               queue::Message::Parts* parts);
@@ -197,8 +210,10 @@ class IncomingPublish {
   bool require_all_ = false;
   bool repeatable_ = true;
   bool starts_gather_ = false;
-  // One flag for both rare cases, so that other publishers make one test.
-  const bool changes_messages_ = has_fixed_queue() || connection_.settings().stamps.any();
+  bool waits_for_room_ = false;
+  // One flag for all rare cases, so that other publishers make one test.
+  const bool changes_messages_ = has_fixed_queue() || connection_.settings().stamps.any() ||
+                                 terms_.waits_for_room != WaitsForRoom::kNever;
   bool confirming_ = false;
   Routed routed_;
   std::unique_ptr<IncomingGather> gather_;  // null before the first gather

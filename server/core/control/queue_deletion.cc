@@ -314,12 +314,11 @@ void delete_queue(Control& control, const DeleteQueue& wanted, const Reply<Queue
   if (queue->from_arguments->holds_discards && !wanted.by_administrator)
     return reply(control.loop, {discarded_queue_error(wanted.vhost), 0});
   if (is_waiting_queue(wanted.name)) {
-    return reply(
-        control.loop,
-        {make_error(protocol::ReplyCode::kAccessRefused,
-                    "queue '" + wanted.name + "' in vhost '" + wanted.vhost +
-                        "' holds delayed messages for another queue; delete that queue instead"),
-         0});
+    return reply(control.loop,
+                 {make_error(protocol::ReplyCode::kAccessRefused,
+                             "queue '" + wanted.name + "' in vhost '" + wanted.vhost +
+                                 "' holds messages for another queue; delete that queue instead"),
+                  0});
   }
   if (queue->from_arguments->delays) {
     return reply(control.loop, {config::delay_queue_error(wanted.name, wanted.vhost), 0});

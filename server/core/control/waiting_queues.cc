@@ -54,7 +54,7 @@ void create_waiting_queue(Control& control, const QueueIdentity& target) {
   const auto refused = [&control, target](const protocol::AmqpError& error) {
     log_of(LogArea::kQueue)
         .warn(
-            "delayed messages exceed the length limit of queue '{}' in vhost '{}', because their "
+            "messages exceed the length limit of queue '{}' in vhost '{}', because their "
             "waiting queue could not be created: {}",
             target.name, target.vhost, error.text);
     attach_waiting_queue(control, target.id, std::nullopt);
@@ -68,8 +68,8 @@ void create_waiting_queue(Control& control, const QueueIdentity& target) {
                          });
   }
   log_of(LogArea::kQueue)
-      .info("queue '{}' in vhost '{}' is full; its delayed messages wait in '{}'", target.name,
-            target.vhost, name);
+      .info("queue '{}' in vhost '{}' is full; delayed and forwarded messages wait in '{}'",
+            target.name, target.vhost, name);
   const QueueId waiting = put_waiting_queue(control, *vhost, target.name, 0);
   control.turn.wait_here(
       [&control, id = target.id, waiting] { attach_waiting_queue(control, id, waiting); }, refused);

@@ -24,7 +24,8 @@ void answer_like_originals(Loop& loop, const PublishedMail& confirm,
 Published publish_deduplicated(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
                                const queue::MessageRef& message, const std::vector<QueueId>& queues,
                                const exchange::RouteTables* routes,
-                               const std::shared_ptr<exchange::DeduplicationClaims>& claims) {
+                               const std::shared_ptr<exchange::DeduplicationClaims>& claims,
+                               bool waits_for_room) {
   if (store_of(loop).failed()) {
     claims->decide(false);
     return {.refused = true};
@@ -34,9 +35,12 @@ Published publish_deduplicated(Loop& loop, const ChannelAddress& from, std::uint
   Published published;
   if (claims->claims().empty() || queues.empty()) {
     claims->decide(false);
-    published = publish_to_queues(loop, from, seq, message, queues, routes);
-  } else if (claims->has_key_queue() || std::any_of(queues.begin(), queues.end(), is_remote)) {
-    published = {.bytes_under_way = publish_jointly(loop, {from, seq, message, claims}, queues),
+    const auto publish = waits_for_room ? publish_or_wait : publish_to_queues;
+    published = publish(loop, from, seq, message, queues, routes);
+  } else if (waits_for_room || claims->has_key_queue() ||
+             std::any_of(queues.begin(), queues.end(), is_remote)) {
+    published = {.bytes_under_way =
+                     publish_jointly(loop, {from, seq, message, claims, waits_for_room}, queues),
                  .outcomes = seq == 0 ? 0U : 1U};
   } else {
     const bool has_queue = std::any_of(queues.begin(), queues.end(), exists);

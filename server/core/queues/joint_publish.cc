@@ -243,8 +243,10 @@ void place(Loop& home, const std::shared_ptr<Joint>& joint, const Reply<Part>& r
       if (host == nullptr || !host->is_leaving()) continue;
       return host->when_decided([&home, joint, reply] { place(home, joint, reply); });
     }
+  }
+  if (joint->when_full == WhenFull::kWait) {
     WaitingQueues& waiting = queues_of(home).waiting_queues();
-    if (joint->when_full == WhenFull::kWait && !waiting.prepare(queues, *joint->message))
+    if (!waiting.prepare(queues, *joint->message))
       return waiting.defer(queues, [&home, joint, reply] { place(home, joint, reply); });
   }
   if (!joint->claims) return reply(home, publish_here(home, *joint, queues));
@@ -305,6 +307,7 @@ std::uint64_t publish_jointly(Loop& loop, const JointPublish& publish,
   auto joint = std::make_shared<Joint>();
   joint->message = publish.message;
   joint->claims = publish.claims;
+  if (publish.waits_for_room) joint->when_full = WhenFull::kWait;
   joint->is_unconfirmed = publish.publish_seq == 0;
   const std::uint64_t bytes = publish.message->footprint() + queues.size() * kBytesPerPlace;
   joint->finish = [from = publish.from, seq = publish.publish_seq, bytes](Loop& home,
@@ -312,12 +315,18 @@ std::uint64_t publish_jointly(Loop& loop, const JointPublish& publish,
     const Targets all = done.all();
     store_of(home).write_held(done.recorded(), all);
     PublishedMail answer{from, seq, done.accepted, bytes};
-    if (done.lacks_keys()) {
+    const bool waits = done.when_full == WhenFull::kWait;
+    if (waits && !done.accepted && !done.outcome.refused && seq != 0) {
+      // A full queue has dead-lettered the message, perhaps on another loop. A retry would only
+      // repeat that.
+      answer.accepted = true;
+      confirm_when_durable(home, answer, /*awaits_original=*/true);
+    } else if (done.lacks_keys()) {
       store_keys_afterwards(home, done,
                             [&home, answer] { journal_of(home).send_when_durable(answer); });
     } else if ((!all.empty() || done.stored_apart) && seq != 0) {
       confirm_when_durable(home, answer, done.awaits_original);
-    } else if (done.claims) {
+    } else if (done.claims || waits) {
       // All queues may be on this loop. The publisher then does not expect the answer yet.
       home.send(from.loop, answer);
     } else {

@@ -28,6 +28,7 @@ struct JointPublish {
   // Decided when all queues have answered. If they have accepted the message and one of them stores
   // it, its record also holds the keys; see stored_keys.h. May be null.
   std::shared_ptr<exchange::DeduplicationClaims> claims = {};
+  bool waits_for_room = false;  // in a full queue; see WaitingQueues
 };
 
 // Publishes a stored message to queues of several loops so that a crash leaves it in all of

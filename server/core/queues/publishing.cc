@@ -121,6 +121,21 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
   return published;
 }
 
+Published publish_or_wait(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
+                          const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                          const exchange::RouteTables* routes) {
+  const auto may_wait = [&loop](const QueueId& id) {
+    if (id.loop != loop.index() || queues_of(loop).waiting_queues().holds_any_for(id)) return true;
+    const QueueHost* host = queues_of(loop).find(id);
+    return host != nullptr && host->settings().overflow != config::Overflow::kDropHead;
+  };
+  if (std::none_of(queues.begin(), queues.end(), may_wait))
+    return publish_to_queues(loop, from, seq, message, queues, routes);
+  const JointPublish publish{from, seq, message, nullptr, /*waits_for_room=*/true};
+  return {.bytes_under_way = publish_jointly(loop, publish, queues),
+          .outcomes = seq == 0 ? 0U : 1U};
+}
+
 void confirm_when_durable(Loop& loop, const PublishedMail& mail, bool awaits_original) {
   if (awaits_original) [[unlikely]]
     return queues_of(loop).duplicate_confirms().send_after_originals(mail);

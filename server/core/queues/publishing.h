@@ -37,6 +37,11 @@ Published publish_to_queues(Loop& loop, const ChannelAddress& from, std::uint64_
                             const queue::MessageRef& message, const std::vector<QueueId>& queues,
                             const exchange::RouteTables* routes = nullptr);
 
+// As publish_to_queues(), but a full queue does not refuse the message. See WaitingQueues.
+Published publish_or_wait(Loop& loop, const ChannelAddress& from, std::uint64_t seq,
+                          const queue::MessageRef& message, const std::vector<QueueId>& queues,
+                          const exchange::RouteTables* routes);
+
 // Sends the outcome of a publish when it is durable. `awaits_original`: the message may be a
 // duplicate of one that is not in the journal yet.
 void confirm_when_durable(Loop& loop, const PublishedMail& mail, bool awaits_original);

@@ -22,7 +22,8 @@ class Loop;
 class QueueHost;
 struct QueueIdentity;
 
-// Messages whose delay has ended, and that wait for room in a full queue, their target.
+// Messages that wait for room in a full queue, their target. Their delay has ended, or a link has
+// published them.
 //
 // A target gets a waiting queue on its own loop when it first needs one. That queue takes the
 // target's place in the record of the message, so the other queues of a fan-out are not affected.
@@ -48,6 +49,10 @@ class WaitingQueues {
   // Whether that is a waiting queue, and its target is meant to drop such messages.
   bool target_intends(const QueueId& waiting, const queue::Discard& what) const;
 
+  // Whether a message that went directly into this queue would overtake others.
+  bool holds_any_for(const QueueId& target) const {
+    return occupied_.contains(target) || deferred_targets_.contains(target);
+  }
   // Starts to create the waiting queues that the message needs. Returns false if it has to wait for
   // that, or behind a message that does. The caller must then call defer().
   bool prepare(const std::vector<QueueId>& targets, const queue::Message& message);

@@ -12,6 +12,21 @@
 
 // basic.publish from its content header to its queues.
 namespace leveret::server {
+namespace {
+
+WaitsForRoom requested_waiting(Session& session) {
+  // Waiting messages are outside the length limit. So only users who could create a shovel on this
+  // broker may ask for it.
+  const Identity& user = session.client().identity();
+  const bool is_allowed = session.kind() == ConnectionKind::kShovel ||
+                          user.has_tag("policymaker") || user.has_tag("administrator");
+  if (!is_allowed || !session.client_capability("leveret.wait_for_room"))
+    return WaitsForRoom::kNever;
+  return session.client_capability("leveret.one_exchange") ? WaitsForRoom::kIfExchangeIsShared
+                                                           : WaitsForRoom::kAlways;
+}
+
+}  // namespace
 
 using protocol::AmqpError;
 
@@ -23,7 +38,8 @@ Publisher::Publisher(Session& session, Channel& channel)
           {.channel = channel.id(),
            .generation = channel.generation(),
            // A shovel retries whatever is returned, and a duplicate would be returned every time.
-           .returns_duplicates = !session.client_capability("leveret.confirm_duplicates")}) {}
+           .returns_duplicates = !session.client_capability("leveret.confirm_duplicates"),
+           .waits_for_room = requested_waiting(session)}) {}
 
 void Publisher::begin_publish(std::string_view exchange, std::string_view routing_key,
                               bool mandatory) {

@@ -108,7 +108,7 @@ Queue:
   messages_ram: integer
   messages_ready_ram: integer
   messages_unacknowledged_ram: integer
-  messages_waiting: integer Delayed messages that wait for room in this queue.
+  messages_waiting: integer Delayed or forwarded messages that wait for room in this queue.
   messages_dlx: integer Dead letters that wait for their destination.
   messages_delayed: integer Messages that wait for a retry.
   messages_unmatched: integer Messages that match no consumer's rule.
