@@ -14,7 +14,7 @@ bool is_history_header(std::string_view name) {
   return name == kDeaths || name.starts_with("x-first-death-") ||
          name.starts_with("x-last-death-") || name == "x-shovelled" ||
          name == "x-shovelled-timestamp" || name == "x-original-exchange" ||
-         name == "x-original-routing-key";
+         name == "x-original-routing-key" || name == "x-original-cc";
 }
 
 // Null: the message does not fit even so.

@@ -181,7 +181,7 @@ config::StoredDefinitions Broker::load_database() {
   registry_ = std::make_unique<Registry>(control(), stored,
                                          source_.file.empty() ? configuration_.file : source_.file,
                                          std::bind_front(&Broker::publish_users, this));
-  registry_->seed(configuration_, stored);
+  registry_->seed(configuration_, stored, node_name(configuration_.settings));
   follow_sparkplug(control(), stored, configuration_.settings.mqtt);
   literal_dots_default_ = load_literal_dots(control(), stored, configuration_.settings,
                                             !retained_store_of(loops_).usage().empty());
@@ -194,7 +194,7 @@ config::StoredDefinitions Broker::load_database() {
 }
 
 void Broker::start() {
-  auto positions = stored_shovel_positions(load_database());
+  config::StoredDefinitions stored = load_database();
   node_.reset(new BrokerContext{
       loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings), source_.file,
       control_loop().now(), configuration_.settings, replication_.controls});
@@ -202,7 +202,8 @@ void Broker::start() {
   sys_sampler_ = std::make_unique<SysSampler>(*node_, *history_);
   link_loops_ = std::make_unique<LinkLoops>(std::min<std::size_t>(loops_.count(), kLinkLoopsMax));
   const LinkServices link_services{loops_, *link_loops_, node_->users};
-  shovels_ = std::make_unique<Shovels>(link_services, *registry_, std::move(positions));
+  shovels_ = std::make_unique<Shovels>(link_services, *registry_, stored);
+  stored = {};
   federation_ = std::make_unique<FederationLinks>(link_services, control());
   publish_settings();
   registry_->follow(configuration_);
@@ -401,7 +402,7 @@ void Broker::publish_settings() {
   settings->stamps = configuration_.settings.stamps;
   settings->memory = plan_memory(settings->limits, available_memory());
   settings->limits.max_message_size = settings->memory.message;
-  announced_cluster_name_ = node_->cluster_name();
+  announced_cluster_name_ = node_->federation_name();
   settings->offer.server_properties =
       server_properties(announced_cluster_name_, reported_version(settings->compatibility));
   settings->offer.mechanisms = password_mechanisms(configuration_.settings.auth.methods);
@@ -441,7 +442,7 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
                     configuration_.settings.auth.methods,
                     credentials_.amqp && credentials_.amqp->settings().login_from ==
                                              config::TlsSettings::LoginFrom::kSubject};
-  if (node_->cluster_name() != announced_cluster_name_) publish_settings();
+  if (node_->federation_name() != announced_cluster_name_) publish_settings();
   update_retained_vhosts(retained_store_of(loops_), before, in_force);
   node_->users.set(users);
   if (config::publish_limits_differ(before, in_force)) {

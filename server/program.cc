@@ -179,7 +179,8 @@ int restore_backup(const Options& options) {
   // A limit on the size of files must be an error of the write, so that the restore cleans up.
   std::signal(SIGXFSZ, SIG_IGN);
   umask(S_IRWXG | S_IRWXO);
-  const std::string report = leveret::backup::restore(options.archive, directory);
+  const std::string report =
+      leveret::backup::restore(options.archive, directory, options.stops_links);
   if (options.container) leveret::server::restore_listeners_marker(directory);
   std::fputs(report.c_str(), stdout);
   return 0;

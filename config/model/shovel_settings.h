@@ -22,6 +22,9 @@ struct ShovelSettings {
     bool predeclared = false;
     std::optional<std::string> exchange;
     std::optional<std::string> key;
+    // The flags of a queue that has to be declared. Only federation changes them.
+    bool durable = true;
+    bool auto_delete = false;
   };
   static constexpr std::int64_t kNever = -1;
   static constexpr std::int64_t kQueueLength = -2;

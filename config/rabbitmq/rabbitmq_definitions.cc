@@ -9,6 +9,7 @@
 #include "config/model/arguments.h"
 #include "config/model/exchange_rules.h"
 #include "config/model/link_sections.h"
+#include "config/model/links_stopped.h"
 #include "config/model/password.h"
 #include "config/model/policy_keys.h"
 #include "config/yaml/yaml_loader.h"
@@ -254,6 +255,9 @@ std::string_view RabbitmqItems::adopt(std::string_view section, YamlNode* item) 
     keep_keys(item, section, {"user", "vhost", "configure", "write", "read"});
   // This parameter identifies the cluster which has written the file.
   if (section == "global_parameters" && text_of(item, "name") == "internal_cluster_id")
+    return kImplied;
+  // An export of a restored copy must not stop the links of the broker that imports it.
+  if (section == "global_parameters" && text_of(item, "name") == kLinksStoppedParameter)
     return kImplied;
   return section;
 }

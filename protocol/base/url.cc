@@ -29,6 +29,20 @@ bool read_authority(std::string_view text, Url* url) {
   return true;
 }
 
+// Only a web form writes a space as a plus sign.
+std::optional<Query> read_query(std::string_view text, bool is_form) {
+  Query query;
+  for (std::string& pair : split_words(text, "&")) {
+    if (is_form) std::replace(pair.begin(), pair.end(), '+', ' ');
+    const auto [key, value] = split_at(pair, '=');
+    auto decoded_key = percent_decode(key);
+    auto decoded_value = percent_decode(value);
+    if (!decoded_key || !decoded_value) return std::nullopt;
+    query.emplace(std::move(*decoded_key), std::move(*decoded_value));
+  }
+  return query;
+}
+
 }  // namespace
 
 std::string Url::authority() const {
@@ -46,23 +60,14 @@ std::optional<Url> parse_url(std::string_view text) {
   const auto [place, query] = split_at(text.substr(scheme_end + 3), '?');
   const std::string_view authority = split_at(place, '/').first;
   url.path = place.substr(authority.size());
-  auto pairs = parse_query(query);
+  auto pairs = read_query(query, /*is_form=*/!url.scheme.starts_with("amqp"));
   if (!pairs || !percent_decode(url.path) || !read_authority(authority, &url)) return std::nullopt;
   url.query = std::move(*pairs);
   return url;
 }
 
 std::optional<Query> parse_query(std::string_view text) {
-  Query query;
-  for (std::string& pair : split_words(text, "&")) {
-    std::replace(pair.begin(), pair.end(), '+', ' ');
-    const auto [key, value] = split_at(pair, '=');
-    auto decoded_key = percent_decode(key);
-    auto decoded_value = percent_decode(value);
-    if (!decoded_key || !decoded_value) return std::nullopt;
-    query.emplace(std::move(*decoded_key), std::move(*decoded_value));
-  }
-  return query;
+  return read_query(text, /*is_form=*/true);
 }
 
 std::optional<std::string> percent_decode(std::string_view text) {

@@ -61,12 +61,14 @@ def test_only_an_administrator_changes_the_cluster_and_a_script_for_one_broker_d
 def test_a_single_broker_becomes_a_cluster_with_its_data(unstarted):
     single = unstarted.nodes[1].configure("").start().wait_log("Server startup complete")
     publish(single, "q", range(500))
+    federation_name = connect(single.address).start.server_properties["cluster_name"]
     single.kill()
     cluster = unstarted.configure().start()
     assert "with the data of this node" in single.output()
     single.kill()
     await_service(cluster.nodes[:1])
     assert read(cluster.nodes[0], "q") == list(range(500))
+    assert connect(cluster.nodes[0].address).start.server_properties["cluster_name"] == federation_name
     assert "belongs to a cluster node" in single.configure("").run(code=1)
 
 

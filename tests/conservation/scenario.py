@@ -56,7 +56,7 @@ class Scenario:
 
     def _new_batch(self, ledger, rng, count, size, through):
         customers, run_length = rng.choice([3, 20, 5000]), rng.choice([1, 1, 15])
-        # A shovel repeats a message that one queue refuses, so the other queue would get copies without end.
+        # A shovel repeats a message that is refused, so the other queue could get copies.
         to_all = 0 if through == "shovel" and self.plan.may_refuse() else 27
         expiring = rng.choice([0.05, 0.5]) * ("expiration" in self.plan.features and through not in ("mqtt", "shovel"))
         transient = 0.3 * ("transient" in self.plan.features and through != "mqtt")

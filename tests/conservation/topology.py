@@ -48,6 +48,7 @@ def declare(broker, plan):
         put_shovel(broker.api, src_queue="outbox", dest_exchange="entry", src_prefetch_count=20,
                    dest_unroutable="drop" if has_returns else "retry")
         upstream.append("outbox")
+        upstream += [it for name in plan.queues if (it := "amq.waiting-" + name) not in upstream]
     return upstream
 
 

@@ -69,5 +69,5 @@ class Site:
             self.channel.publish("x", key, b"%d" % number, delivery_mode=2, **properties)
             self.channel.wait("basic.ack", timeout=60)
 
-    def take(self, count):
-        return [int(self.channel.get_soon("q", timeout=60).body) for _ in range(count)]
+    def take(self, count, queue="q"):
+        return [int(self.channel.get_soon(queue, timeout=60).body) for _ in range(count)]

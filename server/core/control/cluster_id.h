@@ -17,4 +17,10 @@ std::string generated_cluster_name(const config::Catalog& catalog);
 // Replaces that name, unless `name` is empty. REQUIRES: the catalog has a cluster id.
 void replace_generated_name(const std::string& name, config::Catalog* catalog);
 
+// The name by which other brokers know this one, unless set_cluster_name has given it another. It
+// is stored, because the queues of links on their upstreams are named after it. Empty: none yet.
+std::string stored_federation_name(const config::Catalog& catalog);
+// An empty `name` stores a unique one. REQUIRES: the catalog has a cluster id without such a name.
+void store_federation_name(const std::string& name, config::Catalog* catalog);
+
 }  // namespace leveret::server

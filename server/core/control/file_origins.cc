@@ -63,12 +63,6 @@ void switch_binding_key(Control& control, Vhost& vhost, const exchange::Binding&
   remove_bindings(control, vhost, {old}, /*may_auto_delete=*/false);
 }
 
-bool is_data_disk_full(const config::Settings& settings) {
-  constexpr std::uintmax_t kFreeBytesMin = 1U << 20;
-  std::error_code unknown;
-  return std::filesystem::space(settings.data_dir, unknown).available < kFreeBytesMin;
-}
-
 std::string to_text(const std::string& vhost, const exchange::Binding& binding) {
   return "the binding from exchange '" + binding.source + "' to " +
          (binding.to_exchange ? "exchange '" : "queue '") + binding.destination + "' with key '" +
@@ -128,6 +122,12 @@ void remember_configuration(Control& control, const config::Configuration& confi
 }
 
 }  // namespace
+
+bool is_data_disk_full(const config::Settings& settings) {
+  constexpr std::uintmax_t kFreeBytesMin = 1U << 20;
+  std::error_code unknown;
+  return std::filesystem::space(settings.data_dir, unknown).available < kFreeBytesMin;
+}
 
 void load_origins(Control& control, const config::StoredDefinitions& stored) {
   control.origins.names = config::ConfiguredNames(stored);

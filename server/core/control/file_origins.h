@@ -22,4 +22,7 @@ void follow_sparkplug(Control& control, const config::StoredDefinitions& stored,
 // hold messages, and so does what a client has made, too. Without a file, bindings stay as well.
 void follow_file(Control& control, const config::Configuration& configuration);
 
+// A start must then store nothing that can wait for the next one.
+bool is_data_disk_full(const config::Settings& settings);
+
 }  // namespace leveret::server

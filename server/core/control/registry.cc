@@ -28,7 +28,7 @@ Registry::Registry(Control& control, const config::StoredDefinitions& stored, st
 }
 
 void Registry::seed(const config::Configuration& configuration,
-                    const config::StoredDefinitions& stored) {
+                    const config::StoredDefinitions& stored, const std::string& node_name) {
   const config::Catalog file = config::catalog_of(configuration.definitions);
   config::CatalogState state{config::merged(file, *made_.get()), *made_.get(), {}};
   config::Catalog known;
@@ -42,6 +42,15 @@ void Registry::seed(const config::Configuration& configuration,
         return it.second.component == config::ParameterDefinition::kUpstream;
       });
   if (!may_have_links) replace_generated_name(configuration.settings.cluster_name, &wanted);
+  if (stored_federation_name(wanted).empty() &&
+      (stored.vhosts.empty() || !is_data_disk_full(configuration.settings))) {
+    const auto& cluster = configuration.settings.cluster;
+    std::string name = generated_cluster_name(wanted);
+    // The links of earlier releases have used these two names, which need not be unique.
+    if (cluster && may_have_links) name = cluster->name;
+    if (!cluster && name.empty()) name = node_name;
+    store_federation_name(name, &wanted);
+  }
   if (config::adopt_changes(file, wanted, &state)) return;
   for (const config::Change& row : config::rows_between(*made_.get(), state.made)) {
     control_.origins.names.note(row);

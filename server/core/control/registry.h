@@ -28,8 +28,10 @@ class Registry {
            OnChange on_change);
 
   // At start, before follow(): stores the cluster name of a rabbitmq.conf, and its defaults for the
-  // vhosts that `stored` lacks.
-  void seed(const config::Configuration& configuration, const config::StoredDefinitions& stored);
+  // vhosts that `stored` lacks. Also stores the federation name, which is `node_name` for the data
+  // of release 0.1.0.
+  void seed(const config::Configuration& configuration, const config::StoredDefinitions& stored,
+            const std::string& node_name = "");
   // On the control loop, at start and on reload: brings the file into force. After a reload, call
   // finish_policies().
   void follow(const config::Configuration& configuration);

@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "config/metadata/metadata_database.h"
+#include "config/model/links_stopped.h"
 #include "queue/store/format_file.h"
 #include "queue/store/posix_disk.h"
 #include "queue/stream/check.h"
@@ -114,11 +116,19 @@ std::string describe_messages(queue::store::Disk& disk) {
   return text;
 }
 
+void store_links_stopped(const std::string& directory) {
+  const config::ParameterDefinition parameter{
+      "", config::ParameterDefinition::kGlobal, config::kLinksStoppedParameter,
+      protocol::FieldTableBuilder().boolean("value", true).take()};
+  config::MetadataDatabase database(config::MetadataOptions{directory});
+  database.commit({config::put_parameter(parameter, config::Origin::kClient)});
+}
+
 std::string utc_text(std::int64_t ms) {
   return fmt::format("{:%F %T} UTC", fmt::gmtime(ms / 1000));
 }
 
-std::string restore_from(std::FILE* input, const std::string& directory) {
+std::string restore_from(std::FILE* input, const std::string& directory, bool stops_links) {
   // The first check keeps the lock file out of a foreign directory. The second one is reliable.
   prepare_directory(directory);
   const server::DataDirectory locked(directory, server::DataDirectory::Purpose::kRepair);
@@ -129,7 +139,11 @@ std::string restore_from(std::FILE* input, const std::string& directory) {
     remove_data_files(*disk);
     const std::int64_t created_ms = extract_archive(input, *disk);
     must(queue::store::write_format_file(*disk, queue::store::kDirectoryFormat));
-    const std::string messages = describe_messages(*disk);
+    std::string messages = describe_messages(*disk);
+    if (stops_links) {
+      store_links_stopped(directory);
+      messages += "Shovels and federation links stay stopped until `leveretctl start_links`.\n";
+    }
     must(disk->sync_directory());
     must(disk->remove(kIncompleteMarker));
     must(disk->sync_directory());
@@ -147,13 +161,13 @@ struct CloseArchive {
 
 }  // namespace
 
-std::string restore(const std::string& archive, const std::string& directory) {
+std::string restore(const std::string& archive, const std::string& directory, bool stops_links) {
   try {
-    if (archive == "-") return restore_from(stdin, directory);
+    if (archive == "-") return restore_from(stdin, directory, stops_links);
     const std::unique_ptr<std::FILE, CloseArchive> input(std::fopen(archive.c_str(), "rbe"));
     if (!input)
       throw BackupError(std::string("the archive cannot be opened: ") + std::strerror(errno));
-    return restore_from(input.get(), directory);
+    return restore_from(input.get(), directory, stops_links);
   } catch (const std::runtime_error& error) {
     throw BackupError(
         fmt::format("cannot restore {} into {}: {}", archive, directory, error.what()));

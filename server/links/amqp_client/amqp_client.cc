@@ -55,6 +55,7 @@ void AmqpClient::answer_start(const protocol::ConnectionStart& start, const Gree
         "authentication_failure_close", "leveret.confirm_duplicates"}) {
     capabilities.boolean(name, true);
   }
+  for (const char* name : greeting.capabilities) capabilities.boolean(name, true);
   protocol::FieldTableBuilder about;
   about.string("product", "Leveret")
       .string("version", LEVERET_VERSION)

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "protocol/frame_parser.h"
 #include "protocol/limits.h"
@@ -39,6 +40,7 @@ class AmqpClient {
     std::string mechanism = "PLAIN";
     std::string response = {};
     std::uint16_t heartbeat_s = 0;
+    std::vector<const char*> capabilities = {};  // in addition to the usual ones
   };
   // A method, with its content if it has any.
   struct Event {

@@ -5,10 +5,11 @@
 
 namespace leveret::server {
 
-void BindingSync::begin(AmqpClient& client, const LinkBindings& wanted) {
+void BindingSync::begin(AmqpClient& client, const LinkBindings& wanted, bool binds_all) {
   // What a frame with exchange.bind holds apart from its names and arguments.
   constexpr std::size_t kFixedBytes = 22;
   for (const LinkBinding& binding : wanted) {
+    if (binds_all) bound_.erase(binding);
     if (kFixedBytes + source_.size() + destination_.size() + binding.first.size() +
             binding.second.size() >
         client.frame_max()) {

@@ -19,8 +19,9 @@ class BindingSync {
       : source_(std::move(source)), destination_(std::move(destination)) {}
 
   // Begins a round of requests. It binds before it unbinds, so a binding is replaced without a gap.
+  // `binds_all` repeats the bindings that it has made, in case the upstream has lost one.
   // REQUIRES: !is_busy().
-  void begin(AmqpClient& client, const LinkBindings& wanted);
+  void begin(AmqpClient& client, const LinkBindings& wanted, bool binds_all);
   bool is_busy() const { return !changes_.empty(); }
   // The first refusal of the last complete round, or empty.
   const std::string& refusal() const { return refusal_; }

@@ -1,7 +1,10 @@
 #include "server/links/federation/exchange_source.h"
 
 #include <algorithm>
+#include <chrono>
+#include <fmt/format.h>
 #include <functional>
+#include <iterator>
 #include <stdexcept>
 #include <utility>
 
@@ -34,6 +37,13 @@ protocol::QueueDeclare link_queue_probe(const std::string& name) {
   return declare;
 }
 
+// On average, the checks of a link repeat at most 50 bindings a second.
+std::chrono::milliseconds upstream_check_interval(const LinkPlan& plan, const LinkInputs& inputs) {
+  using std::chrono::milliseconds;
+  return std::clamp(6 * plan.settings().reconnect_delay, milliseconds(1000), milliseconds(30'000)) +
+         milliseconds(20) * std::ssize(**inputs.bindings.get());
+}
+
 }  // namespace
 
 void ExchangeLinkSource::prepare(AmqpClient& client, const Url& uri) {
@@ -50,6 +60,10 @@ void ExchangeLinkSource::prepare(AmqpClient& client, const Url& uri) {
   a_exists_ = b_exists_ = true;
   is_leaving_ = false;
   sync_ = {};
+  clash_.clear();
+  check_at_ = {};
+  inputs_.queue_users->set(context_.waker.id,
+                           client.peer_cluster_name() + '\0' + vhost + '\0' + queue_);
   message_hop_ = {uri,
                   client.peer_cluster_name(),
                   plan_.upstream_name(),
@@ -63,6 +77,11 @@ void ExchangeLinkSource::prepare(AmqpClient& client, const Url& uri) {
 }
 
 LinkTime ExchangeLinkSource::advance(AmqpClient& client, bool may_consume) {
+  if (stage_ == Stage::kConsumers && !clash_.empty()) {
+    // The queue belongs to the other broker.
+    inputs_.must_clean_up = false;
+    if (LinkClock::now() < check_at_) return check_at_;
+  }
   while (stage_ != Stage::kFollow && !client.has_requests()) take_stage(client);
   if (stage_ > Stage::kBind && may_consume && !has_consumer())
     consume(client, queue_, plan_.consumer_tag(), "");
@@ -72,13 +91,58 @@ LinkTime ExchangeLinkSource::advance(AmqpClient& client, bool may_consume) {
   const bool was_refused = !sync_.refusal().empty();
   if (inputs_.bindings_changed || (was_refused && LinkClock::now() >= retry_bindings_at_))
     sync_bindings(client);
-  return was_refused ? retry_bindings_at_ : LinkTime::max();
+  if (LinkClock::now() >= check_at_ && !client.has_requests()) check_upstream(client);
+  if (client.has_requests()) return LinkTime::max();
+  return was_refused ? std::min(retry_bindings_at_, check_at_) : check_at_;
+}
+
+std::string ExchangeLinkSource::find_clash(std::uint32_t other_consumers) const {
+  if (other_consumers == 0 ||
+      other_consumers <= inputs_.queue_users->count_others(context_.waker.id))
+    return "";
+  return fmt::format(
+      "the queue '{}' on the upstream has another consumer; if that is a broker with the same name "
+      "'{}', rename one with leveretctl set_cluster_name",
+      queue_, plan_.cluster_name);
+}
+
+// This comes before the bindings, which would replace those of the other broker. The consumer may
+// also be a lost connection of this link, which the upstream has yet to notice.
+void ExchangeLinkSource::await_unused_queue(AmqpClient& client) {
+  client.request(link_queue_probe(queue_), [this](const AmqpClient::Event& answer) {
+    clash_ = find_clash(answer.expect<protocol::QueueDeclareOk>().consumer_count);
+    if (clash_.empty()) return;
+    stage_ = Stage::kConsumers;
+    check_at_ = LinkClock::now() + std::chrono::milliseconds(500);
+  });
+}
+
+// AMQP does not report a deleted exchange or binding. The link exchange is auto-delete, so it also
+// disappears with the binding of the queue. A missing exchange fails the connection.
+void ExchangeLinkSource::check_upstream(AmqpClient& client) {
+  client.request(link_queue_probe(queue_),
+                 [this, &client, own = has_consumer() ? 1U : 0U](const AmqpClient::Event& answer) {
+                   const std::uint32_t consumers =
+                       answer.expect<protocol::QueueDeclareOk>().consumer_count;
+                   const std::uint32_t others = consumers - std::min(consumers, own);
+                   if (const std::string clash = find_clash(others); !clash.empty())
+                     throw std::runtime_error(clash);
+                   // The check is repeated after the present round of bindings.
+                   if (sync_.is_busy()) return;
+                   check_at_ = LinkClock::now() + upstream_check_interval(plan_, inputs_);
+                   // Two links that share the queue would keep replacing each other's exchange.
+                   if (others > 0 || is_leaving_) return;
+                   request_aside(client, exchange_probe(link_exchange(a_exists_)));
+                   sync_bindings(client, /*binds_all=*/true);
+                 });
 }
 
 void ExchangeLinkSource::take_stage(AmqpClient& client) {
   switch (std::exchange(stage_, static_cast<Stage>(static_cast<int>(stage_) + 1))) {
     case Stage::kQueue:
       return declare_link_queue(client);
+    case Stage::kConsumers:
+      return await_unused_queue(client);
     case Stage::kProbeA:
       return if_exchange_is_missing(client, link_exchange(false), [this] { a_exists_ = false; });
     case Stage::kProbeB:
@@ -93,6 +157,7 @@ void ExchangeLinkSource::take_stage(AmqpClient& client) {
     default:
       // A binding may have conflicted with its own copy on the other exchange.
       retry_bindings_at_ = {};
+      check_at_ = LinkClock::now() + upstream_check_interval(plan_, inputs_);
       if (!a_exists_ || !b_exists_) return;
       // An earlier switch was interrupted. B is complete now, but may have outdated bindings too.
       a_exists_ = false;
@@ -111,7 +176,8 @@ void ExchangeLinkSource::declare_upstream_exchange(AmqpClient& client) const {
   declare.exchange = upstream_exchange;
   declare.type = plan_.exchange_type;
   if (declare.type == "x-router" && !client.peer_is_leveret()) declare.type = "topic";
-  declare.durable = true;
+  declare.durable = plan_.durable;
+  declare.auto_delete = plan_.auto_delete;
   declare.arguments = protocol::FieldTable(arguments.bytes());
   request_aside(client, declare);
 }
@@ -154,16 +220,23 @@ void ExchangeLinkSource::declare_link_exchange(AmqpClient& client) {
   sync_ = {plan_.upstream_name(), name};
 }
 
-void ExchangeLinkSource::sync_bindings(AmqpClient& client) {
+void ExchangeLinkSource::sync_bindings(AmqpClient& client, bool binds_all) {
   inputs_.bindings_changed = false;
-  sync_.begin(client, binding_hop_.propagate(**inputs_.bindings.get()));
+  sync_.begin(client, binding_hop_.propagate(**inputs_.bindings.get()), binds_all);
   retry_bindings_at_ =
       LinkClock::now() + std::max<std::chrono::milliseconds>(plan_.settings().reconnect_delay,
                                                              std::chrono::seconds(1));
 }
 
-// RabbitMQ 3 closes the connection for an unknown type. The hop limit is applied here as well.
 bool ExchangeLinkSource::learn_from(const std::string& failure) {
+  if (stage_ == Stage::kFollow && failure.find("no exchange") != std::string::npos) {
+    log_of(LogArea::kFederation)
+        .warn(
+            "{}: declaring and binding again, because an exchange on the upstream was deleted: {}",
+            plan_.description(), failure);
+    return true;
+  }
+  // RabbitMQ 3 closes the connection for an unknown type. The hop limit is applied here as well.
   return failure.find(kLinkExchangeType) != std::string::npos && !std::exchange(uses_fanout_, true);
 }
 

@@ -27,7 +27,7 @@ class ExchangeLinkSource final : public LinkSource {
   void prepare(AmqpClient& client, const Url& uri) override;
   LinkTime advance(AmqpClient& client, bool may_consume) override;
   bool is_running() const override { return stage_ == Stage::kFollow && LinkSource::is_running(); }
-  std::string problem() const override { return sync_.refusal(); }
+  std::string problem() const override { return clash_.empty() ? sync_.refusal() : clash_; }
   bool learn_from(const std::string& failure) override;
   void finish(AmqpClient& client) override;
 
@@ -35,6 +35,7 @@ class ExchangeLinkSource final : public LinkSource {
   // What happens next, once the upstream has answered all requests.
   enum class Stage : std::uint8_t {
     kQueue,
+    kConsumers,
     kProbeA,
     kProbeB,
     kLinkExchange,
@@ -52,7 +53,11 @@ class ExchangeLinkSource final : public LinkSource {
   void declare_link_queue(AmqpClient& client) const;
   void declare_link_exchange(AmqpClient& client);
   void unbind_link_queue(AmqpClient& client);
-  void sync_bindings(AmqpClient& client);
+  void sync_bindings(AmqpClient& client, bool binds_all = false);
+  void await_unused_queue(AmqpClient& client);
+  void check_upstream(AmqpClient& client);
+  // Describes the clash if another broker is among the queue's other consumers. Otherwise empty.
+  std::string find_clash(std::uint32_t other_consumers) const;
   std::string link_exchange(bool is_b) const { return queue_ + (is_b ? " B" : " A"); }
 
   const LinkPlan& plan_;
@@ -69,6 +74,8 @@ class ExchangeLinkSource final : public LinkSource {
   BindingHop binding_hop_;
   BindingSync sync_;
   LinkTime retry_bindings_at_;
+  LinkTime check_at_;
+  std::string clash_;
 };
 
 }  // namespace leveret::server

@@ -17,7 +17,7 @@ struct FederationLinkStatus {
   std::string policy;
   std::string consumer_tag;
   std::string uri;                  // in use, or the next one to try
-  std::string status = "starting";  // or "running", "error"
+  std::string status = "starting";  // or "running", "error", "stopped"
   std::string error;                // of "error"
   std::string blocked;              // of "running": why this broker takes no messages, or empty
   std::string local_connection;     // its name; empty while there is none

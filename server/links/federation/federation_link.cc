@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/core/events/lifecycle_events.h"
 #include "server/links/federation/exchange_source.h"
 #include "server/links/federation/queue_source.h"
 
@@ -24,6 +25,8 @@ config::ShovelSettings federation_ends(const LinkPlan& plan) {
   if (plan.is_queue()) {
     ends.source.queue = plan.upstream_name();
     ends.source.queue_arguments = plan.arguments;
+    ends.source.durable = plan.durable;
+    ends.source.auto_delete = plan.auto_delete;
     ends.destination.queue = plan.name;
   } else {
     ends.source.exchange = plan.upstream_name();
@@ -37,6 +40,19 @@ std::unique_ptr<LinkSource> make_link_source(const LinkContext& context, ShovelP
                                              const LinkPlan& plan, LinkInputs& inputs) {
   if (plan.is_queue()) return std::make_unique<QueueLinkSource>(context, progress, plan, inputs);
   return std::make_unique<ExchangeLinkSource>(context, progress, plan, inputs);
+}
+
+std::string link_event_fields(const FederationLinkStatus& link) {
+  const std::string type = link.is_queue ? "queue" : "exchange";
+  protocol::FieldTableBuilder fields;
+  fields.string("vhost", link.vhost).string("id", link.id).string("type", type);
+  fields.string(type, link.name).string("upstream", link.upstream);
+  fields.string("upstream_" + type, link.upstream_name);
+  fields.string("uri", link.uri).string("status", link.status);
+  fields.timestamp("timestamp", static_cast<std::uint64_t>(link.since_ms / 1000));
+  if (link.is_queue) fields.string("consumer_tag", link.consumer_tag);
+  if (!link.error.empty()) fields.string("error", link.error);
+  return fields.take();
 }
 
 }  // namespace
@@ -78,12 +94,15 @@ void FederationLink::restart() {
 void FederationLink::stop(bool is_removed) {
   inputs_->must_clean_up = is_removed && !plan_.is_queue() && !plan_.settings().keeps_resources;
   stop_ = true;
+  post_event(context_.services.loops,
+             {LifecycleEvent::Kind::kFederationLinkRemoved, link_event_fields(status())});
   waker().wake();
 }
 
 LinkTime FederationLink::step() {
   std::erase_if(predecessors_, std::mem_fn(&FederationLink::has_ended));
   if (!predecessors_.empty()) return LinkClock::now() + std::chrono::milliseconds(20);
+  if (plan_.is_stopped && !stop_) return LinkTime::max();
   if (restart_.exchange(false)) transfer_.reconnect();
   if (stop_ && !awaits_unbinding()) transfer_.stop(std::chrono::seconds(2));
   const LinkTime next = transfer_.step();
@@ -96,6 +115,7 @@ LinkTime FederationLink::step() {
               plan_.description(), plan_.link_queue(config::vhost_of(transfer_.source_end().uri())),
               inputs_->is_unbound ? "has messages" : "may go on collecting messages");
     }
+    if (inputs_->queue_users) inputs_->queue_users->remove(waker().id);
     end();
   }
   if (transfer_.is_stopping()) return next;
@@ -119,6 +139,9 @@ void FederationLink::show(Transfer::Condition condition) {
               local.client() == nullptr ? "" : local.local_name(),
               context_.services.loops.control().wall_ms()});
   log_.note(plan_.description(), condition_);
+  if (stop_) return;
+  post_event(context_.services.loops,
+             {LifecycleEvent::Kind::kFederationLinkStatus, link_event_fields(status())});
 }
 
 LinkTime FederationLink::measure_rate() {
@@ -151,7 +174,8 @@ FederationLinkStatus FederationLink::status() const {
           .policy = plan_.policy,
           .consumer_tag = plan_.consumer_tag(),
           .uri = shown->uri,
-          .status = failed                ? "error"
+          .status = plan_.is_stopped      ? "stopped"
+                    : failed              ? "error"
                     : state == "starting" ? "starting"
                                           : "running",
           .error = failed ? shown->condition.reason : "",

@@ -176,6 +176,7 @@ FederationLinks::Link FederationLinks::start_link(const LinkPlan& link, const Vh
                          home.part<QueueDemand>().watch(id, inputs, waker);
                        }));
   } else {
+    started->inputs()->queue_users = queue_users_;
     started->set_bindings(plan.bindings.at(link.name));
   }
   started->waker().tasks->start(started);

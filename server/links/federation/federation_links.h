@@ -45,6 +45,7 @@ class FederationLinks final : public Federation {
   const LinkServices services_;
   Control& control_;
   const std::size_t links_max_;
+  const std::shared_ptr<LinkQueueUsers> queue_users_ = std::make_shared<LinkQueueUsers>();
 
   // Only the control loop uses these.
   config::Catalog catalog_;

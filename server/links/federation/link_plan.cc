@@ -47,8 +47,8 @@ std::string LinkPlan::description() const {
 bool LinkPlan::operator==(const LinkPlan& other) const {
   const auto fields = [](const LinkPlan& it) {
     return std::tie(it.upstream->parameter, it.upstream->overrides, it.upstream->set, it.policy,
-                    it.cluster_name, it.vhost, it.name, it.arguments, it.exchange_type,
-                    it.queue_id);
+                    it.cluster_name, it.vhost, it.name, it.arguments, it.exchange_type, it.queue_id,
+                    it.durable, it.auto_delete, it.is_stopped);
   };
   return fields(*this) == fields(other);
 }

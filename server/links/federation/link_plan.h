@@ -37,6 +37,10 @@ struct LinkPlan {
   std::string arguments = {};
   std::string exchange_type = {};  // empty for a queue
   QueueId queue_id = {};
+  bool durable = true;
+  bool auto_delete = false;
+
+  bool is_stopped = false;  // the link is listed, but does not connect
 };
 
 }  // namespace leveret::server

@@ -28,6 +28,7 @@ class QueueLinkSource final : public LinkSource {
   const LinkInputs& inputs_;
   // Of the current connection.
   QueueHop hop_;
+  bool keeps_exchange_ = false;
   bool has_queue_ = false;
   bool is_running_ = false;
   LinkTime cancel_at_ = LinkTime::max();  // the maximum while there is demand

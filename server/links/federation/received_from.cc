@@ -1,9 +1,11 @@
 #include "server/links/federation/received_from.h"
 
 #include <algorithm>
+#include <optional>
 #include <string_view>
 #include <utility>
 
+#include "exchange/extra_keys.h"
 #include "protocol/properties.h"
 
 namespace leveret::server {
@@ -11,12 +13,13 @@ namespace {
 
 constexpr std::string_view kReceivedFrom = "x-received-from";
 
-// `added` replaces the headers of the same names.
+// `added` replaces the headers of the same names. The header `removed` is left out.
 std::string encode_with_hop(protocol::BasicProperties properties, std::string_view added,
-                            bool keeps_user_id) {
+                            bool keeps_user_id, std::optional<std::string_view> removed = {}) {
   protocol::FieldTableBuilder kept;
-  kept.copy_unless(properties.header_table(),
-                   [added](auto name) { return protocol::FieldTable(added).find(name); });
+  kept.copy_unless(properties.header_table(), [added, removed](std::string_view name) {
+    return name == removed || protocol::FieldTable(added).find(name);
+  });
   std::string headers = kept.take();
   headers += added;
   properties.headers = protocol::FieldTable(headers);
@@ -94,7 +97,10 @@ void QueueHop::record(ShovelMessage& message, bool redelivered) {
     added.string("x-original-exchange", message.exchange);
     added.string("x-original-routing-key", message.routing_key);
   }
-  std::string recorded = encode_with_hop(properties, added.bytes(), keeps_user_id);
+  // The upstream has served these keys. A dead letter would be routed by them again.
+  if (const auto keys = properties.header_table().find(exchange::kCc))
+    added.value("x-original-cc", *keys);
+  std::string recorded = encode_with_hop(properties, added.bytes(), keeps_user_id, exchange::kCc);
   if (!redelivered) {
     last_received = {message.exchange, message.routing_key, std::move(message.properties), ""};
     last_recorded = recorded;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "config/model/links_stopped.h"
 #include "exchange/types/delayed.h"
 
 namespace leveret::server {
@@ -31,6 +32,7 @@ VhostPlan plan_vhost(Vhost& vhost, const config::Catalog& catalog, const std::st
                      const VhostPlan& before) {
   VhostPlan plan{vhost.routes.snapshot(), {}, {}};
   std::map<std::string, std::shared_ptr<const config::UpstreamSelection>> by_policy;
+  const bool is_stopped = config::are_links_stopped(catalog);
   const auto add_links = [&](const config::PolicyDefinition& policy, LinkPlan link) {
     auto& selection = by_policy[policy.name];
     if (!selection)
@@ -39,6 +41,7 @@ VhostPlan plan_vhost(Vhost& vhost, const config::Catalog& catalog, const std::st
     link.policy = policy.name;
     link.cluster_name = cluster_name;
     link.vhost = vhost.name;
+    link.is_stopped = is_stopped;
     for (const config::SelectedUpstream& upstream : selection->upstreams) {
       link.upstream = {selection, &upstream};
       plan.links.emplace(link.key(), link);
@@ -50,14 +53,20 @@ VhostPlan plan_vhost(Vhost& vhost, const config::Catalog& catalog, const std::st
     add_links(*policy,
               {.name = name,
                .arguments = record.spec.arguments,
-               .exchange_type = std::string(exchange::exchange_type_name(record.spec.type))});
+               .exchange_type = std::string(exchange::exchange_type_name(record.spec.type)),
+               .durable = record.durable,
+               .auto_delete = record.auto_delete});
     plan.bindings[name] = federated_bindings(vhost, record.spec, before);
   }
   for (const auto& [name, record] : vhost.queues) {
     const config::PolicyDefinition* policy = config::federating_policy(record.policy.policies);
     // No upstream can have the name that this broker has generated for a queue.
     if (policy != nullptr && !name.starts_with("amq.") && may_be_federated(record))
-      add_links(*policy, {.name = name, .arguments = record.arguments, .queue_id = record.id});
+      add_links(*policy, {.name = name,
+                          .arguments = record.arguments,
+                          .queue_id = record.id,
+                          .durable = record.durable,
+                          .auto_delete = record.auto_delete});
   }
   return plan;
 }

@@ -7,6 +7,7 @@
 
 #include "server/core/queues/mqtt_names.h"
 #include "server/links/shovels/migration_source.h"
+#include "server/core/events/lifecycle_events.h"
 
 namespace leveret::server {
 namespace {
@@ -21,6 +22,26 @@ LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
   context.stores_transient =
       is_migration(context.settings) && !mqtt::is_subscriber_queue(context.fixed_queue);
   return context;
+}
+
+// `status` is null for a shovel that is removed.
+void post_shovel_event(const LinkContext& context, const Shovel::Status* status) {
+  using enum LifecycleEvent::Kind;
+  protocol::FieldTableBuilder fields;
+  fields.string("vhost", context.parameter.vhost).string("name", context.parameter.name);
+  if (status == nullptr) return post_event(context.services.loops, {kShovelRemoved, fields.take()});
+  fields.string("status", status->state);
+  if (!status->reason.empty()) fields.string("reason", status->reason);
+  const auto add_end = [&fields](const std::string& side, const config::ShovelSettings::End& end,
+                                 const std::string& uri) {
+    fields.string(side + "uri", uri).string(side + "protocol", end.protocol);
+    if (end.queue) fields.string(side + "queue", *end.queue);
+    if (end.exchange) fields.string(side + "exchange", *end.exchange);
+    if (end.key) fields.string(side + "exchange_key", *end.key);
+  };
+  add_end("src_", context.settings.source, status->source_uri);
+  add_end("dest_", context.settings.destination, status->destination_uri);
+  post_event(context.services.loops, {kShovelStatus, fields.take()});
 }
 
 }  // namespace
@@ -40,6 +61,7 @@ Shovel::Shovel(const LinkServices& services, const config::ParameterDefinition& 
 
 void Shovel::stop() {
   stop_ = true;
+  post_shovel_event(context_, nullptr);
   waker().wake();
 }
 
@@ -56,7 +78,7 @@ std::optional<std::int64_t> Shovel::next_offset() const {
 
 LinkTime Shovel::step() {
   if (!transfer_) {
-    if (stop_) end();
+    if (stop_ || drain_) end();
     if (has_ended() || !position_->try_acquire())
       return LinkClock::now() + std::chrono::milliseconds(20);
     if (is_migration(settings())) {
@@ -101,6 +123,7 @@ void Shovel::become(const Transfer::Condition& condition) {
   own_status_.reason = condition.reason;
   own_status_.since_ms = context_.services.loops.control().wall_ms();
   status_.set(own_status_);
+  post_shovel_event(context_, &own_status_);
   log_.note(fmt::format("shovel '{}' in vhost '{}'", definition().name, definition().vhost),
             condition, progress_.remaining == 0 || has_expired());
 }

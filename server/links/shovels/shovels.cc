@@ -1,15 +1,19 @@
 #include "server/links/shovels/shovels.h"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
+#include "config/model/links_stopped.h"
+#include "server/runtime/loop/call.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 
-Shovels::Shovels(const LinkServices& services, Registry& registry, ShovelPositions positions)
-    : services_(services), registry_(registry) {
-  for (auto& [key, position] : positions)
+Shovels::Shovels(const LinkServices& services, Registry& registry,
+                 const config::StoredDefinitions& stored)
+    : services_(services), registry_(registry), stopped_(services.loops.control(), stored) {
+  for (auto& [key, position] : stored_shovel_positions(stored))
     positions_[key] =
         std::make_shared<SavedPosition>(services.loops.control(), key, std::move(position));
 }
@@ -25,14 +29,19 @@ void Shovels::set_running(bool running) {
 void Shovels::follow() {
   const Lock lock(mutex_);
   const auto catalog = registry_.in_force();
+  const bool were_stopped = std::exchange(all_stopped_, config::are_links_stopped(*catalog));
   for (auto at = shovels_.begin(); at != shovels_.end();) {
     const config::ParameterDefinition* wanted = catalog->parameters.get(at->first);
-    const bool stays = running_ && wanted != nullptr && *wanted == at->second->definition();
+    const bool is_released = were_stopped && !all_stopped_;
+    const bool stays =
+        running_ && !is_released && wanted != nullptr && *wanted == at->second->definition();
     at->second->note_rights_changed();
+    if (all_stopped_) at->second->drain();
     if (!stays) retire(at->second);
     at = stays ? std::next(at) : shovels_.erase(at);
   }
   if (!running_) return;
+  stopped_.follow(*catalog);
   for (auto at = positions_.begin(); at != positions_.end();) {
     const bool stays = catalog->parameters.contains(at->first);
     if (!stays) at->second->discard();
@@ -51,6 +60,7 @@ void Shovels::start_missing(const config::Catalog& catalog) {
     try {
       const auto shovel = std::make_shared<Shovel>(
           services_, parameter, position, std::bind_front(&Shovels::forget, this, parameter));
+      if (all_stopped_ || stopped_.contains(key)) shovel->drain();
       shovels_.emplace(key, shovel);
       shovel->waker().tasks->start(shovel);
     } catch (const std::exception& error) {
@@ -78,20 +88,39 @@ void Shovels::forget(const config::ParameterDefinition& done) {
 }
 
 bool Shovels::restart(const std::string& vhost, const std::string& name) {
-  const Lock lock(mutex_);
-  const auto taken = shovels_.extract({vhost, config::ParameterDefinition::kShovel, name});
-  if (!taken) return false;
-  retire(taken.mapped());
-  start_missing(*registry_.in_force());
+  std::future<std::string> failure;
+  {
+    const Lock lock(mutex_);
+    const auto taken = shovels_.extract({vhost, config::ParameterDefinition::kShovel, name});
+    if (!taken) return false;
+    if (stopped_.contains(taken.key())) failure = stopped_.set(taken.mapped()->definition(), false);
+    retire(taken.mapped());
+    start_missing(*registry_.in_force());
+  }
+  if (failure.valid()) await_stored(std::move(failure));
   return true;
 }
 
 bool Shovels::stop(const std::string& vhost, const std::string& name) {
-  const Lock lock(mutex_);
-  const auto at = shovels_.find({vhost, config::ParameterDefinition::kShovel, name});
-  if (at == shovels_.end()) return false;
-  at->second->drain();
+  std::future<std::string> failure;
+  {
+    const Lock lock(mutex_);
+    const auto at = shovels_.find({vhost, config::ParameterDefinition::kShovel, name});
+    if (at == shovels_.end()) return false;
+    failure = stopped_.set(at->second->definition(), true);
+    at->second->drain();
+  }
+  await_stored(std::move(failure));
   return true;
+}
+
+void Shovels::await_stored(std::future<std::string> failure) const {
+  const std::string reason = await_future(failure, [this] {
+    if (services_.loops.ended()) throw std::runtime_error("the broker is shutting down");
+  });
+  if (!reason.empty())
+    throw std::runtime_error("the shovel's new state lasts only until the broker restarts: " +
+                             reason);
 }
 
 bool Shovels::any_ending() {

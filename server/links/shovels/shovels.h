@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <future>
 #include <map>
 #include <memory>
 #include <string>
@@ -9,26 +10,28 @@
 #include "protocol/base/mutex.h"
 #include "server/core/control/registry.h"
 #include "server/links/shovels/shovel.h"
+#include "server/links/shovels/stopped_shovels.h"
 
 namespace leveret::server {
 
-// Keeps one Shovel running for each parameter of that component. Any thread; nothing here blocks.
+// Keeps one Shovel running for each parameter of that component. Any thread.
 class Shovels {
  public:
   static constexpr std::size_t kMost = 1000;
 
   // The users are replaced before each call of follow(). The link loops must be stopped before this
   // object is destroyed.
-  Shovels(const LinkServices& services, Registry& registry, ShovelPositions positions);
+  Shovels(const LinkServices& services, Registry& registry,
+          const config::StoredDefinitions& stored);
 
   // None runs before this is set.
   void set_running(bool running);
   // Starts and stops shovels as the registry has them now.
   void follow();
-  // False: there is none.
+  // These two block until the new state is stored, and throw std::runtime_error if that fails.
+  // False: there is no such shovel.
   bool restart(const std::string& vhost, const std::string& name);
-  // Drains the shovel. It stays stopped until it is restarted or changed, or the broker restarts.
-  // False: there is none.
+  // Drains the shovel. It stays stopped until it is restarted or changed.
   bool stop(const std::string& vhost, const std::string& name);
   // Some that were stopped are still waiting for their last confirms.
   bool any_ending();
@@ -37,12 +40,15 @@ class Shovels {
  private:
   void retire(const std::shared_ptr<Shovel>& shovel) LV_REQUIRES(mutex_);
   void start_missing(const config::Catalog& catalog) LV_REQUIRES(mutex_);
+  void await_stored(std::future<std::string> failure) const;
   void forget(const config::ParameterDefinition& done);
 
   const LinkServices services_;
   Registry& registry_;
   Mutex mutex_;
   bool running_ LV_GUARDED_BY(mutex_) = false;
+  bool all_stopped_ LV_GUARDED_BY(mutex_) = false;  // see config::are_links_stopped()
+  StoppedShovels stopped_ LV_GUARDED_BY(mutex_);
   std::map<config::CatalogKey, std::shared_ptr<Shovel>> shovels_ LV_GUARDED_BY(mutex_);
   std::map<config::CatalogKey, std::shared_ptr<SavedPosition>> positions_ LV_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<Shovel>> ending_ LV_GUARDED_BY(mutex_);

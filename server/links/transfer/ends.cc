@@ -17,7 +17,8 @@ void provide_queue(AmqpClient& client, const config::ShovelSettings::End& end,
     }
     protocol::QueueDeclare active = declare;
     active.passive = false;
-    active.durable = true;
+    active.durable = end.durable;
+    active.auto_delete = end.auto_delete;
     active.arguments = protocol::FieldTable(end.queue_arguments);
     client.request(active, [then](const AmqpClient::Event&) { then({0, true}); });
   };

@@ -1,5 +1,6 @@
 #include "server/links/transfer/link_source.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <stdexcept>
 #include <utility>
@@ -34,6 +35,9 @@ void LinkSource::consume(AmqpClient& client, const std::string& queue, const std
   method.consumer_tag = std::string_view(tag).substr(0, UINT8_MAX);
   method.arguments = protocol::FieldTable(arguments);
   consumer_ = ConsumerState::kStarting;
+  consumed_queue_ = queue;
+  consumer_arguments_ = arguments;
+  consumer_prefetch_ = prefetch;
   const auto started = [this](const AmqpClient::Event& answer) {
     consumer_tag_ = answer.expect<protocol::BasicConsumeOk>().consumer_tag;
     consumer_ = ConsumerState::kActive;
@@ -46,6 +50,24 @@ void LinkSource::cancel(AmqpClient& client) {
   consumer_ = ConsumerState::kCancelling;
   client.request(protocol::BasicCancel{consumer_tag_, false},
                  [this](const AmqpClient::Event&) { consumer_ = ConsumerState::kNone; });
+}
+
+void LinkSource::keep_prefetch_free(AmqpClient& client, std::size_t stuck) {
+  stuck_before_ = std::min(stuck_before_, stuck);
+  if (!is_consuming() || consumer_prefetch_ == 0 ||
+      2 * (stuck - stuck_before_) < consumer_prefetch_)
+    return;
+  stuck_before_ = stuck;
+  consumer_ = ConsumerState::kCancelling;
+  // The new consumer comes first, or an auto-delete queue would be deleted.
+  protocol::BasicConsume method;
+  method.queue = consumed_queue_;
+  method.arguments = protocol::FieldTable(consumer_arguments_);
+  client.request(method, [this](const AmqpClient::Event& answer) {
+    consumer_tag_ = answer.expect<protocol::BasicConsumeOk>().consumer_tag;
+  });
+  client.request(protocol::BasicCancel{consumer_tag_, false},
+                 [this](const AmqpClient::Event&) { consumer_ = ConsumerState::kActive; });
 }
 
 bool LinkSource::take(AmqpClient& client, const protocol::BasicDeliver& delivery,
@@ -93,6 +115,7 @@ void LinkSource::flush(AmqpClient& client) {
 void LinkSource::forget_connection() {
   consumer_ = ConsumerState::kNone;
   ack_up_to_ = 0;
+  stuck_before_ = 0;
 }
 
 }  // namespace leveret::server

@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -34,7 +35,7 @@ class LinkSource {
   // The first call on each connection. It resets what belongs to the previous one.
   virtual void prepare(AmqpClient& client, const Url& uri) = 0;
   // Called in each step. Returns when the next call is due. `may_consume`: the destination is open
-  // and has confirmed every message.
+  // and has confirmed every message that is not too large for it.
   virtual LinkTime advance(AmqpClient& client, bool may_consume) = 0;
   virtual bool is_running() const { return consumer_ > ConsumerState::kStarting; }
   // A failure that leaves the connection open, or empty.
@@ -65,6 +66,9 @@ class LinkSource {
   bool has_consumer() const { return consumer_ != ConsumerState::kNone; }
   // Cancels the consumer if it is_consuming().
   void cancel(AmqpClient& client);
+  // So many messages stay unacked for a long time. When they take half of the prefetch limit, a new
+  // consumer replaces the present one. REQUIRES: the source is not a stream.
+  void keep_prefetch_free(AmqpClient& client, std::size_t stuck);
   // Completes `message`, which has the content of the delivery. False: it needs no forwarding, and
   // is acknowledged.
   bool take(AmqpClient& client, const protocol::BasicDeliver& delivery, ShovelMessage& message);
@@ -105,6 +109,9 @@ class LinkSource {
   // Of the current connection.
   ConsumerState consumer_ = ConsumerState::kNone;
   std::string consumer_tag_;
+  std::string consumed_queue_, consumer_arguments_;
+  std::size_t consumer_prefetch_ = 0;
+  std::size_t stuck_before_ = 0;  // of earlier consumers
   std::uint64_t ack_up_to_ = 0;
 };
 

@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -30,12 +31,20 @@ class ShovelOutbox {
   // Gets a message that has left the outbox, and whether it was the oldest.
   using OnConfirm = std::function<void(const ShovelMessage&, bool was_oldest)>;
 
-  // `settings` must outlive this object.
-  ShovelOutbox(const config::ShovelSettings& settings, OnConfirm on_confirm);
+  // `settings` must outlive this object. `keeps_routing`: the destination has a fixed queue.
+  ShovelOutbox(const config::ShovelSettings& settings, OnConfirm on_confirm,
+               bool keeps_routing = false);
 
   // An empty outbox has room for a message of any size.
-  bool has_room() const { return held_.size() < kMessagesMax && bytes_ < kBytesMax; }
+  bool has_room() const {
+    return held_.size() < kMessagesMax && bytes_ - oversized_bytes_ < kBytesMax &&
+           (oversized_bytes_ < kOversizedBytesMax || oversized_.size() == 1);
+  }
   std::size_t size() const { return held_.size(); }
+  // Those that are too large for the destination. They stay, and the others pass them.
+  std::size_t oversized_count() const { return oversized_.size(); }
+  // Those of them that the present source connection has delivered.
+  std::size_t oversized_unacked() const;
   // Null if it is empty.
   const ShovelMessage* oldest() const { return held_.empty() ? nullptr : &held_.begin()->second; }
   // The caller overwrites every field of draft(), and then adds it. A draft reuses the memory of a
@@ -43,7 +52,7 @@ class ShovelOutbox {
   ShovelMessage& draft();
   void add_draft();
   void release_spares();
-  // Sets all delivery tags to 0, and forgets the messages that are too large for the destination.
+  // Sets all delivery tags to 0.
   void forget_delivery_tags();
   void clear();
 
@@ -54,6 +63,9 @@ class ShovelOutbox {
   void take_outcome(const AmqpClient::Event& event);
   // The next connection starts again with the oldest message.
   void forget_destination();
+  // As forget_destination(), after the connection has failed. True: the failure names a size limit,
+  // which the next connection observes.
+  bool learn_from(std::string_view failure);
 
   bool awaits_outcomes() const { return !in_flight_.empty(); }
   // The destination queue was deleted, and all outcomes have arrived.
@@ -76,6 +88,9 @@ class ShovelOutbox {
   static constexpr std::size_t kBytesMax = std::size_t{8} << 20;
   static constexpr std::chrono::milliseconds kRetryDelayMin{100};
   static constexpr std::chrono::milliseconds kRetryDelayMax{2000};
+  // After a nack of another broker's exchange, each retry may give its other queues a duplicate.
+  static constexpr std::chrono::milliseconds kDuplicatingRetryDelayMax{30'000};
+  static constexpr std::size_t kOversizedBytesMax = std::size_t{128} << 20;
 
   // The result has views into the message and the settings.
   protocol::BasicPublish method_for(const ShovelMessage& message) const;
@@ -83,7 +98,10 @@ class ShovelOutbox {
   void start_over();
   void take_return(const protocol::BasicReturn& method, const std::string& body);
   void settle(std::uint64_t tag, bool multiple, bool accepted);
-  void schedule_retry(std::string reason);
+  void take_nack(const ShovelMessage& message);
+  void schedule_retry(std::string reason, std::chrono::milliseconds delay_max = kRetryDelayMax);
+  void set_aside(const Held::value_type& held);
+  void forget_size_limits();
 
   const config::ShovelSettings& settings_;
   const bool keeps_routing_;
@@ -105,10 +123,16 @@ class ShovelOutbox {
   std::optional<Time> retry_at_;
   std::uint64_t round_ends_at_ = 0;  // the newest message when the retry was scheduled
   std::chrono::milliseconds retry_delay_ = kRetryDelayMin;
-  bool paused_ = false;         // nothing is published before the retry
-  std::set<Route> unroutable_;  // these wait for the retry, while other routes go on
+  bool paused_ = false;             // nothing is published before the retry
+  std::set<Route> refused_routes_;  // these wait for the retry, while other routes go on
   bool queue_is_gone_ = false;
   std::set<std::uint64_t> oversized_;  // held messages that this destination cannot take
+  std::size_t oversized_bytes_ = 0;
+  std::size_t largest_sent_ = 0;  // body bytes
+  // The destination's limit for a body. It may be raised, so it is tested again from time to time.
+  std::optional<std::size_t> body_max_;
+  Time test_body_max_at_;
+  std::chrono::seconds body_max_lifetime_{5};
 };
 
 }  // namespace leveret::server

@@ -4,6 +4,8 @@
 #include <exception>
 #include <utility>
 
+#include "server/links/transfer/properties.h"
+
 namespace leveret::server {
 
 Transfer::Transfer(const LinkContext& context, LinkSource& source, RightsWatch& rights,
@@ -13,11 +15,13 @@ Transfer::Transfer(const LinkContext& context, LinkSource& source, RightsWatch& 
       progress_(progress),
       source_(source),
       rights_(rights),
-      outbox_(settings_,
-              [this](const ShovelMessage& message, bool was_oldest) {
-                source_.confirm(source_link_.client(), message, was_oldest, outbox_.oldest());
-                source_link_.note_working();
-              }),
+      outbox_(
+          settings_,
+          [this](const ShovelMessage& message, bool was_oldest) {
+            source_.confirm(source_link_.client(), message, was_oldest, outbox_.oldest());
+            source_link_.note_working();
+          },
+          /*keeps_routing=*/!context.fixed_queue.empty()),
       source_link_(context, /*is_destination=*/false),
       destination_link_(context, /*is_destination=*/true) {}
 
@@ -134,8 +138,7 @@ void Transfer::write_destination() {
 }
 
 void Transfer::fail_destination(const std::string& why) {
-  destination_link_.fail(why);
-  outbox_.forget_destination();
+  outbox_.learn_from(why) ? destination_link_.reconnect() : destination_link_.fail(why);
 }
 
 bool Transfer::read_source() {
@@ -161,8 +164,11 @@ void Transfer::steer_source(AmqpClient& client) {
   if (is_stopping()) {
     source_.wind_down(client);
   } else {
-    source_due_at_ =
-        source_.advance(client, outbox_.size() == 0 && destination_link_.client() != nullptr);
+    const std::size_t stuck = outbox_.oversized_count();
+    const bool is_idle = outbox_.size() == stuck && destination_link_.client() != nullptr;
+    source_due_at_ = source_.advance(client, is_idle);
+    if (is_idle && (stuck == 0 || !find_header(outbox_.oldest()->properties, "x-stream-offset")))
+      source_.keep_prefetch_free(client, outbox_.oversized_unacked());
   }
   if (source_.is_running()) source_link_.clear_problem();
   if (!source_.withholds_acks()) source_.flush(client);

@@ -18,7 +18,8 @@ namespace leveret::server {
 // fail and reconnect independently, and these rules hold:
 // - A message is acknowledged only after the destination has confirmed it.
 // - A failure of the destination neither closes the source nor gives messages back.
-// - A consumer starts only when the destination is open and has confirmed all held messages.
+// - A consumer starts only when the destination is open and has confirmed all held messages,
+//   apart from those that are too large for it.
 class Transfer {
  public:
   struct Condition {

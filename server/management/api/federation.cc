@@ -3,9 +3,11 @@
 #include <cmath>
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <stdexcept>
 #include <string>
 
 #include "config/model/federation_settings.h"
+#include "config/model/links_stopped.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 
@@ -40,6 +42,7 @@ HttpResponse answer_links(Call& call, bool only_down) {
 
 // The node in the path does not matter, because all links run on the leader.
 HttpResponse restart_federation_link(Call& call) {
+  require_links_started(call);
   require_found(call.management.federation.restart(call["vhost"], call["id"]));
   return HttpResponse();
 }
@@ -76,6 +79,11 @@ std::vector<FederationLinkStatus> visible_links(Call& call) {
     return !selects(call, "vhost", link.vhost) || !call.sees_objects_in(link.vhost);
   });
   return links;
+}
+
+void require_links_started(const Call& call) {
+  if (config::are_links_stopped(*call.catalog))
+    throw std::invalid_argument("all links are stopped; start them with leveretctl start_links");
 }
 
 Endpoints federation_endpoints() {

@@ -14,4 +14,7 @@ inline bool sees_links(const Call& call) {
 // The federation links that the user may see, in the vhost of the path or else in all vhosts.
 std::vector<FederationLinkStatus> visible_links(Call& call);
 
+// Throws std::invalid_argument while all links are stopped.
+void require_links_started(const Call& call);
+
 }  // namespace leveret::server

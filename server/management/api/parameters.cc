@@ -7,6 +7,7 @@
 #include "server/links/transfer/maker.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/api/federation.h"
 
 // Parameters of vhosts and global ones, and the state of the shovels among them.
 
@@ -164,6 +165,7 @@ HttpResponse list_shovels(Call& call) {
 }
 
 HttpResponse restart_shovel(Call& call) {
+  require_links_started(call);
   require_found(call.management.shovels.restart(call["vhost"], call["name"]));
   return HttpResponse();
 }

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/model/links_stopped.h"
 #include "config/model/password.h"
 #include "config/model/pattern.h"
 #include "config/model/policy_keys.h"
@@ -254,6 +255,8 @@ void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node, co
   add_closed_ports(all, node);
   add_open_guest(all, node, *catalog);
   add_login_queue(all, node);
+  if (config::are_links_stopped(*catalog))
+    all.push_back(setup_finding(Severity::kWarning, "links_stopped", "node", {"", node.name}, {}));
   add_findings_of_loading(all, node);
   add_skipped_classic_queues(all, node, catalog->policies);
   add_skipped_classic_queues(all, node, catalog->operator_policies);

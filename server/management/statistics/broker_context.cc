@@ -18,6 +18,13 @@ std::string BrokerContext::cluster_name() const {
   return generated.empty() ? name : generated;
 }
 
+std::string BrokerContext::federation_name() const {
+  const auto catalog = registry.in_force();
+  const std::string stored = stored_federation_name(*catalog);
+  const bool is_renamed = !config::global_text(*catalog, "cluster_name").empty();
+  return is_renamed || stored.empty() ? cluster_name() : stored;
+}
+
 replication::Status BrokerContext::replication_status() const {
   return replication.status ? replication.status() : replication::Status();
 }

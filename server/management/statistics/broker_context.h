@@ -25,6 +25,8 @@ struct BrokerContext {
   };
 
   std::string cluster_name() const;
+  // What AMQP peers are told is the cluster name. Unlike cluster.name, it is unique by default.
+  std::string federation_name() const;
   // Returns an empty status without replication. This call may block.
   replication::Status replication_status() const;
   // Whether figures about `protocol` are reported: those about "mqtt" and "stomp" only if a

@@ -235,6 +235,8 @@ void apply_secret(const Options& options, config::Settings* settings) {
 
 void choose_restore(Options* options) {
   using enum Options::Action;
+  if (options->stops_links && options->archive.empty() && options->action != kHelp)
+    throw OptionError("--stop-links needs --restore");
   if (options->archive.empty() || options->action == kHelp) return;
   if (options->action != kServe || options->follow || options->force_promote)
     throw OptionError("--restore only fills the data directory; run other actions after it");
@@ -271,6 +273,7 @@ Options parse_options(int argc, const char* const* argv) {
       {"--strict", &options.strict},
       {"--without-secrets", &options.without_secrets},
       {"--json", &options.json},
+      {"--stop-links", &options.stops_links},
       {"--force-promote", &options.force_promote},
       {"--forget-configuration", &options.forget_configuration},
       {"--watch-config", &options.watches_config},
@@ -366,6 +369,8 @@ Checking and restoring data (the broker must be stopped):
   --json               print the report of --verify or --repair as JSON
   --restore FILE       check an archive of `leveretctl backup`, restore it into the empty data
                        directory, and exit; FILE - is standard input
+  --stop-links         with --restore: keep shovels and federation links stopped until
+                       `leveretctl start_links`
 
 Warm standby:
   --follow HOST[:PORT] run as a warm standby of that broker; to take over, restart without this

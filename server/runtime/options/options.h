@@ -40,6 +40,7 @@ struct Options {
   bool force_promote = false;
   bool forget_configuration = false;  // kServe; see config/carry_over.h
   std::string archive;                // kRestore
+  bool stops_links = false;           // kRestore
   std::optional<std::string> secret_file;
   std::optional<std::string> data_dir;
   std::optional<std::uint16_t> port;

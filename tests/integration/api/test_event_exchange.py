@@ -106,3 +106,25 @@ def test_rabbitmq_plugins_switches_the_exchange(tmp_path, monkeypatch):
             assert broker.request(f"exchanges/audit/{EVENTS}").status == status
     code, output = check_config(tmp_path, "event_exchange.protocol = amqp_1_0\n")
     assert code == 1 and "amqp_0_9_1" in output
+
+
+def test_limits_updates_and_links_have_the_headers_of_rabbitmq(start_daemon, connect):
+    api = Api(start_daemon(ENABLED))
+    read_until = listen(connect(api.daemon.address).channel())
+    api("PUT", "vhosts/v")
+    api("PUT", "operator-policies/v/o", {"pattern": "q", "definition": {"max-length": 1}, "apply-to": "queues"})
+    api("PUT", "parameters/federation-upstream/v/u", {"value": {"uri": "amqp://"}})
+    shovel = {"src-uri": "amqp://", "src-queue": "a", "dest-uri": "amqp://", "dest-queue": "b"}
+    policy = {"pattern": "^amq.topic$", "definition": {"federation-upstream": "u"}}
+    for path, body, key, headers in [
+        ("vhosts/v", {"description": "d"}, "vhost.updated", {"name": "v", "description": "d"}),
+        ("user-limits/guest/max-channels", {"value": 99}, "user.limits.set", {"username": "guest", "max-channels": 99}),
+        ("user-limits/guest/max-channels", None, "user.limits.cleared", {"name": "limits"}),
+        ("operator-policies/v/o", None, "operator.policy.cleared", {"name": "o", "vhost": "v"}),
+        ("parameters/shovel/v/s", {"value": shovel}, "shovel.worker.status", {"status": "starting", "src_queue": "a"}),
+        ("parameters/shovel/v/s", None, "shovel.worker.removed", {"name": "s", "vhost": "v"}),
+        ("policies/v/p", policy, "federation.link.status", {"status": "starting", "exchange": "amq.topic"}),
+        ("policies/v/p", None, "federation.link.removed", {"upstream": "u", "type": "exchange"}),
+    ]:
+        api("PUT" if body else "DELETE", path, body)
+        assert read_until(key)[key].items() >= headers.items()

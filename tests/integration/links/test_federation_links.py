@@ -2,6 +2,7 @@
 import itertools
 import socket
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 from daemon import Daemon
@@ -275,3 +276,56 @@ def test_peers_that_hang_get_no_threads_and_delay_no_other_link(site, host):
         assert down.take(1) == [1]
         names = [it.read_text() for it in Path(f"/proc/{host.process.pid}/task").glob("*/comm")]
         assert sum(name.startswith(("link", "shovel")) for name in names) < 10
+
+
+def test_upstream_objects_get_the_flags_of_the_local_ones(site):
+    up, down = site(), site()
+    down.channel.exchange("new", "fanout", auto_delete=True)
+    down.channel.queue("new", auto_delete=True)
+    down.follow(up, "new").await_links(count=2)
+    up.channel.exchange("new", "fanout", auto_delete=True)
+    up.channel.queue("new", auto_delete=True)
+
+
+def test_links_repair_what_is_deleted_on_their_upstreams(site):
+    ups, down = [site() for _ in range(4)], site("k")
+    for up in ups:
+        down.follow(up)
+    down.await_links(count=4)
+    bindings = [up.link_bindings()[0] for up in ups]
+    names = [it["destination"] for it in bindings]
+    ups[0].channel.call("exchange.delete", exchange=names[0])
+    ups[1].channel.call("queue.unbind", queue=names[1][:-2], exchange=names[1])
+    ups[2].channel.call("exchange.delete", exchange="x")
+    ups[2].channel.exchange("x", "topic", durable=True)
+    ups[3].api("DELETE", f"bindings/@/e/x/e/{quote(names[3])}/{quote(bindings[3]['properties_key'])}")
+    for number, up in enumerate(ups):
+        up.await_keys("k")
+        up.publish([number])
+        assert down.take(1) == [number]
+
+
+def test_a_link_leaves_a_queue_alone_that_another_broker_consumes(site):
+    up, down = site(), site("k")
+    name = f"federation: x -> {down.api('GET', 'cluster-name')['name']}:{down.vhost}:x"
+    other = up.connect()
+    other.consume(other.queue(name, durable=True))
+    down.follow(up).await_links("error", "set_cluster_name")
+    assert up.link_bindings() == []
+    other.connection.close()
+    down.await_links()
+    # A second way from this broker to the same queue is no clash.
+    down.api("PUT", "parameters/federation-upstream/@/local", {"value": {"uri": f"amqp:///{up.vhost}"}})
+    down.await_links(count=2)
+
+
+def test_a_message_from_a_queue_link_is_retried_by_its_own_key_and_not_by_its_cc_keys(site):
+    up, down = site("k"), site("k", arguments={"x-dead-letter-exchange": "x"})
+    down.channel.bind(down.channel.queue("audit"), "x", "audit")
+    down.follow(up, "q").await_links()
+    up.publish([1], headers={"CC": ["audit"]})
+    down.channel.consume("q")
+    down.channel.send("basic.reject", delivery_tag=down.channel.delivery(timeout=60).delivery_tag, requeue=False)
+    headers = down.channel.delivery(timeout=60).properties["headers"]
+    assert (headers["x-original-cc"], "CC" in headers, headers["x-first-death-exchange"]) == (["audit"], False, "x")
+    assert down.channel.ready("audit") == 0

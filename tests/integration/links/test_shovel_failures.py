@@ -1,6 +1,7 @@
 """A shovel loses nothing when one of its ends is full, missing or cut off."""
 import os
 import socket
+import subprocess
 
 import pytest
 from auth_mocks import make_certificates
@@ -264,3 +265,21 @@ def test_tls_options_name_the_server_and_regular_files(start_daemon, tmp_path):
                                    ("pipe", "terminated", "not a regular file")]:
         put_shovel(api, src_uri=uri + options, src_queue="a", dest_queue="b")
         await_state(api, state, reason)
+    subprocess.run(["openssl", "pkey", "-in", "server.key", "-aes128", "-passout", "pass:a+b/c", "-out", "locked.key"],
+                   cwd=tmp_path, check=True)
+    options = f"ca.pem&verify=verify_none&certfile={tmp_path}/server.pem&keyfile={tmp_path}/locked.key&password=a+b%2Fc"
+    put_shovel(api, src_uri=uri + options, src_queue="a", dest_queue="b")
+    await_state(api, "running")
+
+
+def test_a_stopped_shovel_stays_stopped_until_it_is_restarted_or_changed(api):
+    put_shovel(api, src_queue="a", dest_queue="b")
+    await_state(api, "running")
+    for start in (lambda: api("DELETE", "shovels/vhost/%2F/s/restart"),
+                  lambda: put_shovel(api, src_queue="a", dest_queue="c")):
+        api("POST", "shovels/vhost/%2F/s/stop")
+        api.kill_and_start()
+        await_state(api, "stopped")
+        start()
+        api.kill_and_start()
+        await_state(api, "running")

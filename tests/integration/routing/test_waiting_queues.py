@@ -89,7 +89,7 @@ def test_the_wait_is_reported_and_ends_with_the_limit(daemon, fill):
     api = Api(daemon)
     api("PUT", "policies/%2F/p", {"pattern": "^full$", "definition": {"max-length": 0, "overflow": "reject-publish"}})
     channel = fill(numbered(7), {}, expiration="0")
-    eventually(lambda: "7 delayed messages wait for room in full" in str(api("GET", "attention")))
+    eventually(lambda: "7 messages wait for room in full" in str(api("GET", "attention")))
     channel.consume("full", no_ack=True)
     api("DELETE", "policies/%2F/p")
     assert [it.body for it in channel.deliveries(7)] == numbered(7)

@@ -2,6 +2,7 @@
 import fcntl
 import http.client
 import os
+import shutil
 import signal
 import socket
 import struct
@@ -312,3 +313,33 @@ def test_a_killed_restore_does_not_start_as_a_broker_and_can_be_repeated(small_a
     assert "a restore was interrupted" in run("leveret", "--verify", "--data-dir", data, code=2)
     assert b"200 stored messages" in restore(small_archive, data)
     run("leveret", "--verify", "--data-dir", data)
+
+
+def test_a_restore_can_keep_all_links_stopped(start_daemon, tmp_path):
+    def states():
+        links = api("GET", "shovels") + api("GET", "federation-links")
+        return [it.get("state") or it["status"] for it in links]
+
+    shovel = "{src-uri: 'amqp://', src-queue: a, dest-uri: 'amqp://', dest-queue: b}"
+    api = Api(start_daemon(QUICK_HASHES + f"shovels: [{{name: s, value: {shovel}}}, {{name: t, value: {shovel}}}]\n"))
+    api("PUT", "parameters/federation-upstream/%2F/u", {"value": {"uri": "amqp://", "exchange": "amq.direct"}})
+    api("PUT", "policies/%2F/p", {"pattern": "^amq.topic$", "definition": {"federation-upstream": "u"}})
+    eventually(lambda: states() == ["running"] * 3)
+    api("POST", "shovels/vhost/%2F/t/stop")
+    backup(api.daemon, tmp_path / "archive")
+    api.daemon.stop()
+    shutil.rmtree(api.daemon.data)
+    assert b"start_links" in run("leveret", "--restore", tmp_path / "archive", "--data-dir", api.daemon.data,
+                                 "--stop-links")
+    api = Api(api.daemon.start())
+    api.kill_and_start()
+    eventually(lambda: states() == ["stopped"] * 3 and "start_links" in str(api("GET", "attention")))
+    assert api("GET", "connections") == []
+    assert api.send("DELETE", "shovels/vhost/%2F/s/restart")[0] == 400
+    exported = {"global_parameters": api("GET", "definitions")["global_parameters"]}
+    for _ in range(2):
+        run("leveretctl", "--data-dir", api.daemon.data, "start_links")
+    api("POST", "definitions", exported)
+    assert api.send("GET", "global-parameters/links_stopped")[0] == 404
+    eventually(lambda: states() == ["running", "stopped", "running"])
+    assert len(api("GET", "queues")) == 3

@@ -33,6 +33,13 @@ void restart_link_by_id(const Invocation& call) {
           printable(call.words[1])));
 }
 
+void start_all_links(const Invocation& call) {
+  for (const JsonFields& parameter : call.list("global-parameters")) {
+    if (parameter.text("name") == "links_stopped")
+      call.ask("DELETE", "global-parameters/links_stopped");
+  }
+}
+
 }  // namespace
 
 CommandGroup federation_commands() {
@@ -51,6 +58,13 @@ CommandGroup federation_commands() {
        .example = "restart_federation_link 5f3a9c1e",
        .announcement = "Restarting federation link {1}",
        .run = restart_link_by_id},
+      {.usage = "start_links",
+       .summary = "Start all shovels and links after a restore",
+       .description = "Ends the effect of `leveret --restore FILE --stop-links`. A shovel that was "
+                      "stopped individually stays stopped.",
+       .example = "start_links",
+       .announcement = "Starting shovels and federation links",
+       .run = start_all_links},
   };
   return {"Federation", std::move(commands)};
 }

@@ -14,6 +14,8 @@
 #include <unistd.h>
 #include <vector>
 
+#include "protocol/properties.h"
+
 namespace leveret::server {
 namespace {
 
@@ -54,6 +56,8 @@ class FakeDestination {
       if (size == 0) throw std::runtime_error("the output is not a complete frame");
       if (static_cast<protocol::FrameType>(frame.type) == protocol::FrameType::kBody)
         bodies.emplace_back(frame.payload);
+      if (static_cast<protocol::FrameType>(frame.type) == protocol::FrameType::kMethod)
+        last_was_mandatory = frame.payload.back() == 1;
       sent.consume(size);
     }
     return bodies;
@@ -67,6 +71,8 @@ class FakeDestination {
     return {std::uint32_t{Method::class_id} << 16 | Method::method_id,
             std::string(frame.view().substr(11, frame.size() - 12)), "", body};
   }
+
+  bool last_was_mandatory = false;
 
  private:
   std::array<int, 2> sockets_{};
@@ -137,6 +143,24 @@ RC_GTEST_PROP(ShovelOutboxProperty, AMessageLeavesOnlyByAnAckWithoutAReturn, ())
     RC_ASSERT(in_flight.begin()->second == *held.begin());
     run(kAck, 0);
   }
+}
+
+TEST(ShovelOutbox, OnlyAMessageThatRabbitmqMayDelayIsNotMandatory) {
+  const auto is_mandatory = [](const char* exchange_name, std::int64_t delay_ms) {
+    config::ShovelSettings settings = shovel_to_exchange();
+    settings.destination.exchange = exchange_name;
+    const std::string headers = protocol::FieldTableBuilder().int64("x-delay", delay_ms).take();
+    protocol::BasicProperties properties;
+    properties.headers = protocol::FieldTable(headers);
+    ShovelOutbox outbox(settings, nullptr);
+    hold_in(outbox, {"in", "key", protocol::encode_properties(properties), "body"});
+    FakeDestination destination;
+    destination.receive(outbox);
+    return destination.last_was_mandatory;
+  };
+  EXPECT_FALSE(is_mandatory("out", 5000));
+  EXPECT_TRUE(is_mandatory("out", -5000));
+  EXPECT_TRUE(is_mandatory("amq.topic", 5000));
 }
 
 TEST(ShovelOutbox, TakesOneMessageOfAnySizeAndThenHasNoRoom) {
