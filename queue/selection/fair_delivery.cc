@@ -7,7 +7,8 @@ namespace leveret::queue {
 FairDelivery::FairDelivery(Selection& selection, const Selection::Unacked& unacked)
     : selection_(selection),
       parts_(selection.parts_),
-      turns_(parts_.ready.levels(), selection.exists_),
+      turns_(parts_.ready.levels(), selection.exists_,
+             [this](const GroupTurns::Group& group) { offer_again(group); }),
       allowance_(parts_.paged.sizes()) {
   turns_.set_limit(*parts_.settings.group_concurrency);
   for (const auto& consumers : parts_.consumers.groups()) consumers->refused_tickets.restart_at(0);
@@ -76,44 +77,56 @@ FairDelivery::Found FairDelivery::search(MonotonicMs now, Effects* effects) {
   while (turns_.first_parked_page() != 0 && allowance_.allows_read()) {
     if (!unpark(effects)) break;
   }
-  while (true) {
-    for (std::size_t level = parts_.ready.highest() + 1; level-- > 0;) {
-      const Found found = search_line(level, now, effects);
+  do {
+    found_ = next_offer();
+    if (found_ != nullptr) {
+      const Found found = try_offer(*found_, now, effects);
       if (found.entry != nullptr || found.pending) return found;
-    }
-    if (turns_.first_parked_page() != 0) {
-      if (!may_exceed_allowance(now) || !unpark(effects)) return {.pending = true};
+    } else if (turns_.first_parked_page() != 0) {
+      if (!may_exceed_allowance(now) || !unpark(effects)) break;
     } else if (has_indexed_all()) {
       return {};
-    } else {
-      const std::uint64_t indexed = selection_.grouped_up_to_;
-      selection_.group_before(parts_.last_seq + 1, effects);
-      if (selection_.grouped_up_to_ == indexed) return {.pending = true};
+    } else if (!index_more(effects)) {
+      break;
     }
-  }
+  } while (selection_.has_time());
+  return {.pending = true};
 }
 
-FairDelivery::Found FairDelivery::search_line(std::size_t level, MonotonicMs now,
-                                              Effects* effects) {
+bool FairDelivery::index_more(Effects* effects) {
+  const std::uint64_t indexed = selection_.grouped_up_to_;
+  selection_.group_before(parts_.last_seq + 1, effects);
+  return selection_.grouped_up_to_ > indexed;
+}
+
+GroupTurns::Group* FairDelivery::next_offer() {
   constexpr std::uint64_t kWorkPerTaker = 32;
-  while ((found_ = turns_.first_after(level, refused_up_to(level))) != nullptr) {
+  for (std::size_t level = parts_.ready.highest() + 1; level-- > 0;) {
+    if (!turns_.has_any_after(level, 0)) continue;
     selection_.spend(kWorkPerTaker * (1 + takers_.size()));
-    const std::uint64_t seq = found_->offered.seq;
-    const PagedMessages::Located next = parts_.paged.locate(level, seq);
-    if (next.entry != nullptr) selection_.note_restored(*next.entry, now);
-    if (next.seq != seq) {
-      turns_.remove(seq);
-    } else if (selection_.waits_.contains(seq)) {
-      // Its wait began before the groups were formed.
-      turns_.serve(*found_);
-    } else if (next.entry == nullptr) {
-      if (!read_or_park(*found_, next.page, effects)) return {.pending = true};
-    } else if (takers_.empty()) {
-      return {next.entry};
-    } else if (ConsumerGroup* taker = choose_taker(*found_, *next.entry)) {
-      return {next.entry, taker};
-    }
-    if (!selection_.has_time()) return {.pending = true};
+    if (GroupTurns::Group* group = turns_.first_after(level, refused_up_to(level))) return group;
+  }
+  return nullptr;
+}
+
+FairDelivery::Found FairDelivery::try_offer(GroupTurns::Group& group, MonotonicMs now,
+                                            Effects* effects) {
+  const std::uint64_t seq = group.offered.seq;
+  // It was unacked when the groups were formed, and its group may have older messages.
+  if (seq > selection_.grouped_up_to_) return {.pending = !index_more(effects)};
+  const PagedMessages::Located next = parts_.paged.locate(group.offered.level, seq);
+  if (next.entry != nullptr) selection_.note_restored(*next.entry, now);
+  if (next.seq != seq) {
+    turns_.remove(seq);
+  } else if (selection_.waits_.contains(seq)) {
+    // Its wait began before the groups were formed.
+    turns_.serve(group);
+  } else if (next.entry == nullptr) {
+    return {.pending = !read_or_park(group, next.page, effects)};
+  } else if (takers_.empty()) {
+    return {next.entry};
+  } else if (ConsumerGroup* taker = choose_taker(group, *next.entry)) {
+    return {next.entry, taker};
   }
   return {};
 }
@@ -121,25 +134,33 @@ FairDelivery::Found FairDelivery::search_line(std::size_t level, MonotonicMs now
 std::uint64_t FairDelivery::refused_up_to(std::size_t level) const {
   std::uint64_t ticket = takers_.empty() ? 0 : UINT64_MAX;
   for (const ConsumerGroup* taker : takers_)
-    ticket = std::min(ticket, taker->refused_tickets.cursor(level));
+    ticket = std::min(ticket, taker->refused_tickets.next(level) - 1);
   return ticket;
 }
 
 ConsumerGroup* FairDelivery::choose_taker(const GroupTurns::Group& group, const Entry& entry) {
   const std::size_t level = group.offered.level;
   for (ConsumerGroup* taker : takers_) {
-    if (taker->refused_tickets.cursor(level) >= group.ticket) continue;
+    if (!taker->selector) return taker;
+    if (!taker->refused_tickets.advance_to(level, group.ticket)) continue;
     if (selection_.matches({.group = taker}, entry)) return taker;
     taker->refused_tickets.pass(level, group.ticket);
-    turns_.note_passed(group);
     if (!selection_.has_time()) break;
   }
   return nullptr;
 }
 
+void FairDelivery::offer_again(const GroupTurns::Group& group) {
+  for (const auto& consumers : parts_.consumers.groups())
+    consumers->refused_tickets.look_again(group.offered.level, group.ticket, turns_.offering());
+}
+
 void FairDelivery::take(const Entry& entry, MonotonicMs now) {
   turns_.serve(*found_);
-  allowance_.note_delivery(*entry.message);
+  const std::int64_t memory_bytes =
+      ReadAllowance::cost_of(parts_.ready.size() - parts_.paged.count(),
+                             parts_.ready.body_bytes() - parts_.paged.body_bytes());
+  allowance_.note_delivery(*entry.message, turns_.offering(), memory_bytes, now);
   delivered_at_ = now;
   // After a basic.get, the group's next message may suit a consumer that refused this one.
   if (takers_.empty()) selection_.wake_up();
@@ -190,7 +211,10 @@ void FairDelivery::sweep() {
   const auto is_active = [this](MessagePlace place) {
     return selection_.waits_.contains(place.seq) || parts_.find_unacked(place.seq) != nullptr;
   };
-  turns_.sweep(is_active, !parts_.ready.empty());
+  std::uint64_t oldest_seq = kEverything;
+  for (std::size_t level = 0; level < parts_.ready.levels(); ++level)
+    oldest_seq = std::min(oldest_seq, parts_.paged.locate(level, 0).seq);
+  turns_.sweep(is_active, oldest_seq);
   selection_.wake_up();
 }
 
@@ -198,7 +222,7 @@ bool FairDelivery::has_more_for(const ConsumerGroup& consumers) const {
   if (!has_indexed_all() || turns_.first_parked_page() != 0) return true;
   if (!consumers.selector) return turns_.offering() > 0;
   for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
-    if (turns_.has_any_after(level, consumers.refused_tickets.cursor(level))) return true;
+    if (turns_.has_any_after(level, consumers.refused_tickets.next(level) - 1)) return true;
   }
   return false;
 }
@@ -222,7 +246,7 @@ bool FairDelivery::has_unmatched() {
     const GroupTurns::Group* first = turns_.first_after(level, 0);
     const auto refuses = [&](const auto& consumers) {
       return !parts_.consumers.is_active(*consumers) ||
-             consumers->refused_tickets.cursor(level) >= first->ticket;
+             consumers->refused_tickets.next(level) > first->ticket;
     };
     if (first != nullptr && std::ranges::all_of(parts_.consumers.groups(), refuses)) return true;
   }

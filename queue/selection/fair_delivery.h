@@ -52,6 +52,8 @@ class FairDelivery {
 
  private:
   bool has_indexed_all() const;
+  // Rules that have passed the group's ticket must look at it again.
+  void offer_again(const GroupTurns::Group& group);
   bool has_more_for(const ConsumerGroup& consumers) const;
   // Lists the consumers with credit in takers_, and returns whether there are any.
   bool list_takers();
@@ -60,7 +62,13 @@ class FairDelivery {
   // Returns the first of takers_ that matches the group's offer. Null: none, or the time is up.
   ConsumerGroup* choose_taker(const GroupTurns::Group& group, const Entry& entry);
   Found search(MonotonicMs now, Effects* effects);
-  Found search_line(std::size_t level, MonotonicMs now, Effects* effects);
+  // Adds messages to their groups even if the index is full. False: it must wait for a page or
+  // time.
+  bool index_more(Effects* effects);
+  // The group whose turn it is, among those that some taker has not refused; null: none.
+  GroupTurns::Group* next_offer();
+  // With an empty result, the search goes on.
+  Found try_offer(GroupTurns::Group& group, MonotonicMs now, Effects* effects);
   // Has the page with the group's offer read, or parks the group. False: the search must wait.
   bool read_or_park(GroupTurns::Group& group, PageNumber page, Effects* effects);
   // Ends the wait of the groups that were parked first. False: too many reads are under way.

@@ -18,8 +18,8 @@ bool is_newer_place(MessagePlace a, MessagePlace b) {
 
 }  // namespace
 
-GroupTurns::GroupTurns(std::size_t levels, Predicate exists)
-    : exists_(std::move(exists)), lines_(levels) {}
+GroupTurns::GroupTurns(std::size_t levels, Predicate exists, OnRejoin on_rejoin)
+    : exists_(std::move(exists)), on_rejoin_(std::move(on_rejoin)), lines_(levels) {}
 
 GroupTurns::~GroupTurns() {
   MemoryCount::add(-std::ssize(groups_) * kTurnGroupBytes);
@@ -134,13 +134,13 @@ bool GroupTurns::needs_sweep() const {
   return stale_followers_ > kSlack + std::max(followers_ / 2, std::uint64_t{tracked_.size()});
 }
 
-void GroupTurns::sweep(const Predicate& is_active, bool has_ready) {
+void GroupTurns::sweep(const Predicate& is_active, std::uint64_t oldest_seq) {
   followers_ = follower_bytes_ = stale_followers_ = 0;
   for (const auto& [key, group] : groups_) {
     PlaceList listed = std::exchange(group->followers, {});
-    while (has_ready && !listed.empty()) {
+    while (oldest_seq != kEverything && !listed.empty()) {
       const MessagePlace place = listed.pop_front();
-      if (exists_(place)) push_follower(*group, place);
+      if (place.seq >= oldest_seq && exists_(place)) push_follower(*group, place);
     }
   }
   std::vector<MessagePlace> places;
@@ -191,12 +191,13 @@ void GroupTurns::update(Group& group) {
 }
 
 void GroupTurns::join_line(Group& group) {
-  if (group.ticket == 0) ++offering_;
   group.parked_for = 0;
   Line& line = lines_[group.offered.level];
-  if (group.ticket > last_passed_ticket_) {
+  if (group.ticket != 0) {
     line.insert(group);
+    on_rejoin_(group);
   } else {
+    ++offering_;
     group.ticket = ++last_ticket_;
     line.push_back(group);
   }
@@ -216,10 +217,6 @@ GroupTurns::Group* GroupTurns::first_after(std::size_t level, std::uint64_t tick
   Line& line = lines_[level];
   const auto at = ticket == 0 ? line.begin() : line.upper_bound(ticket);
   return at == line.end() ? nullptr : &*at;
-}
-
-void GroupTurns::note_passed(const Group& group) {
-  last_passed_ticket_ = std::max(last_passed_ticket_, group.ticket);
 }
 
 void GroupTurns::park(Group& group, PageNumber page) {

@@ -38,9 +38,11 @@ class GroupTurns {
     std::vector<MessagePlace, CountedAllocator<MessagePlace>> returned;
   };
   using Predicate = std::function<bool(MessagePlace)>;
+  // Reports a group that enters a line with an old ticket, which a search may have passed.
+  using OnRejoin = std::function<void(const Group&)>;
 
   // `exists` says whether a message is still ready or unacked.
-  GroupTurns(std::size_t levels, Predicate exists);
+  GroupTurns(std::size_t levels, Predicate exists, OnRejoin on_rejoin);
   GroupTurns(const GroupTurns&) = delete;
   GroupTurns& operator=(const GroupTurns&) = delete;
   ~GroupTurns();
@@ -59,9 +61,9 @@ class GroupTurns {
   void give_back(std::uint64_t seq);
   // A message has left the queue.
   void remove(std::uint64_t seq);
-  // Catches up on removals and returns that were not reported. It visits every message, unless
-  // `has_ready` says that the queue has no ready ones.
-  void sweep(const Predicate& is_active, bool has_ready);
+  // Catches up on removals and returns that were not reported. It looks up every message from
+  // `oldest_seq` on, which is the oldest ready one, or kEverything.
+  void sweep(const Predicate& is_active, std::uint64_t oldest_seq);
   // Whether most of the listed followers have left the queue.
   bool needs_sweep() const;
 
@@ -70,8 +72,6 @@ class GroupTurns {
   bool has_any_after(std::size_t level, std::uint64_t ticket) const {
     return !lines_[level].empty() && lines_[level].rbegin()->ticket > ticket;
   }
-  // A consumer's rule has passed the group, and will not look at tickets up to that one again.
-  void note_passed(const Group& group);
 
   void park(Group& group, PageNumber page);
   // The page for which groups have been parked longest; 0: none.
@@ -116,6 +116,7 @@ class GroupTurns {
   void withdraw_offer(Group& group);
 
   const Predicate exists_;
+  const OnRejoin on_rejoin_;
   std::uint64_t limit_ = 0;
   CountedMap<std::unique_ptr<Group>> groups_;  // By key.
   CountedMap<Tracked> tracked_;                // By seq.
@@ -123,7 +124,6 @@ class GroupTurns {
   Ring<PageNumber> parked_pages_;
   CountedMap<Ring<GroupKey>> parked_;  // By page. It may list groups that have moved on.
   std::uint64_t last_ticket_ = 0;
-  std::uint64_t last_passed_ticket_ = 0;
   std::uint64_t offering_ = 0;
   std::uint64_t active_ = 0;
   std::uint64_t followers_ = 0;

@@ -1,4 +1,5 @@
-// Selectors, groups and retries against a list that is searched from its beginning every time.
+// Selectors, groups, retries and rates against a list that is searched from its beginning every
+// time.
 #include <algorithm>
 #include <array>
 #include <gtest/gtest.h>
@@ -25,6 +26,7 @@ constexpr auto kColourRules =
 constexpr std::size_t kAnyColour = 4;
 constexpr MonotonicMs kRetryMin = 10;
 constexpr MonotonicMs kRetryMax = 25;
+constexpr std::uint64_t kTinyPageBytes = 8;
 
 class SelectionRun {
  public:
@@ -63,6 +65,8 @@ class SelectionRun {
       get(a % 2 == 0);
     } else if (what < 94) {
       change(a, b);
+    } else if (what >= 100) {
+      change_limits(a, b);
     } else {
       come_to_rest();
     }
@@ -72,6 +76,7 @@ class SelectionRun {
   // A consumer without a rule must get all that is left.
   void drain() {
     if (options_.settings.paused) change(0, 0);
+    if (options_.settings.delivery_rate) change_limits(0, 0);
     follow();
     while (!consumers_.empty()) cancel(0);
     while (!unacked().empty()) settle(0, 0);
@@ -98,6 +103,11 @@ class SelectionRun {
     ConsumerSpec spec;
   };
 
+  struct Offer {
+    std::uint64_t seq = 0;
+    std::uint64_t since = 0;  // The number of deliveries before it began.
+  };
+
   QueueOptions options_for(unsigned features) {
     QueueOptions options;
     options.durable = true;
@@ -111,6 +121,14 @@ class SelectionRun {
     options.settings.retry_type = static_cast<config::RetryType>(features >> 5 & 3);
     options.settings.retry_min_ms = kRetryMin;
     options.settings.retry_max_ms = kRetryMax;
+    if ((features & 512) != 0) {
+      options.settings.group_by = "exchange";
+      options.settings.group_concurrency = features % 3;
+    }
+    if ((features & 3072) == 3072) options.settings.delivery_rate = 200;
+    if ((features & 4096) != 0) options.settings.retry_backoff = config::RetryBackoff::kExponential;
+    // This leaves room for four groups in the index, and allows few reads.
+    if ((features & 24576) == 24576) options.page_sizes.page_bytes = kTinyPageBytes;
     return options;
   }
 
@@ -134,6 +152,74 @@ class SelectionRun {
       if (message.holder && (!of || message.holder == of)) seqs.push_back(seq);
     }
     return seqs;
+  }
+
+  static std::string turn_key(const Naive& message) {
+    return message.group.empty() ? std::to_string(message.level) : message.group;
+  }
+
+  // The message that each group offers, if groups take turns.
+  std::map<std::string, std::uint64_t> offers() const {
+    std::map<std::string, std::uint64_t> oldest;
+    if (!options_.settings.groups_take_turns()) return oldest;
+    std::map<std::string, std::uint64_t> active;
+    for (const auto& [seq, message] : messages_) {
+      if (message.holder || message.due > now_) {
+        ++active[message.group];
+      } else {
+        oldest.try_emplace(turn_key(message), seq);
+      }
+    }
+    const std::uint64_t limit = *options_.settings.group_concurrency;
+    std::erase_if(oldest, [&](const auto& it) { return limit > 0 && active[it.first] >= limit; });
+    return oldest;
+  }
+
+  void update_offers() {
+    auto before = std::exchange(offers_, {});
+    for (const auto& [key, seq] : offers())
+      offers_[key] = before[key].seq == seq ? before[key] : Offer{seq, deliveries_};
+  }
+
+  // No group is served twice while another one waits with a message that the rule matches.
+  void check_turn(std::size_t rule, std::uint64_t seq) {
+    const Naive& message = messages_.at(seq);
+    update_offers();
+    RC_ASSERT(!options_.settings.paused && wants(rule, message));
+    const std::uint64_t served_at = std::exchange(served_at_[turn_key(message)], ++deliveries_);
+    RC_ASSERT(offers_.at(turn_key(message)).seq == seq);
+    offers_.erase(turn_key(message));
+    if (options_.page_sizes.page_bytes == kTinyPageBytes) return;
+    for (const auto& [key, offer] : offers_) {
+      const Naive& other = messages_.at(offer.seq);
+      if (!wants(rule, other)) continue;
+      RC_ASSERT(other.level <= message.level);
+      RC_ASSERT(other.level < message.level || offer.since >= served_at);
+    }
+  }
+
+  void check_choice(std::size_t rule, std::uint64_t seq) {
+    if (const auto rate = options_.settings.delivery_rate) {
+      // Together with a late timer, the clock's resolution may shorten any span by 5 ms.
+      for (std::size_t i = 0; i < paced_at_.size(); ++i) {
+        const double span_ms = static_cast<double>(paced_at_.size() - i) * 1000 / *rate;
+        RC_ASSERT(static_cast<double>(now_ - paced_at_[i] + 5) > span_ms);
+      }
+      paced_at_.push_back(now_);
+    }
+    if (options_.settings.groups_take_turns()) return check_turn(rule, seq);
+    RC_ASSERT(first_for(rule).value_or(0) == seq);
+  }
+
+  // Whether a client with this rule must get a message now.
+  bool has_message_for(std::size_t rule) const {
+    const auto rate = options_.settings.delivery_rate;
+    if (rate && !paced_at_.empty() &&
+        static_cast<double>(now_ - paced_at_.back() - 1) <= 1000 / *rate)
+      return false;
+    if (!options_.settings.groups_take_turns()) return first_for(rule).has_value();
+    const auto is_wanted = [&](const auto& it) { return wants(rule, messages_.at(it.second)); };
+    return !options_.settings.paused && std::ranges::any_of(offers(), is_wanted);
   }
 
   std::optional<std::uint64_t> first_for(std::size_t rule) const {
@@ -196,6 +282,16 @@ class SelectionRun {
     follow();
   }
 
+  MonotonicMs expected_wait(std::uint64_t seq, ReturnKind kind) const {
+    const std::uint32_t returns = messages_.at(seq).returns;
+    if (!options_.settings.retry_backoff) return std::min(kRetryMin * returns, kRetryMax);
+    const MonotonicMs wait = retry_delay(options_.settings, kind == ReturnKind::kFailed, returns,
+                                         seq + static_cast<std::uint64_t>(now_));
+    RC_ASSERT(wait >= (returns == 1 ? kRetryMin : 2 * kRetryMin));
+    RC_ASSERT(wait <= (returns == 1 ? kRetryMin * 5 / 4 : kRetryMax));
+    return wait;
+  }
+
   void requeue(std::uint64_t seq, ReturnKind kind) {
     using config::RetryType;
     Naive& message = messages_.at(seq);
@@ -203,7 +299,7 @@ class SelectionRun {
     ++message.returns;
     const RetryType own = kind == ReturnKind::kFailed ? RetryType::kFailed : RetryType::kReturned;
     if (options_.settings.retry_type == RetryType::kAll || options_.settings.retry_type == own)
-      message.due = now_ + std::min(kRetryMin * message.returns, kRetryMax);
+      message.due = now_ + expected_wait(seq, kind);
     queue_.requeue(std::array{MessageSeq(seq)}, kind, now_, &effects_);
     undelivered_ = 0;
     follow();
@@ -238,13 +334,12 @@ class SelectionRun {
     follow();
     if (!is_ready) return;
     const auto got = queue_.get(no_ack, now_, &effects_);
-    const auto expected = first_for(kAnyColour);
-    RC_ASSERT(got.has_value() == expected.has_value());
-    if (!got || !expected) return;
-    RC_ASSERT(got->seq.value == *expected);
+    RC_ASSERT(got.has_value() || !has_message_for(kAnyColour));
+    if (!got) return;
+    check_choice(kAnyColour, got->seq.value);
     RC_ASSERT(got->message->properties() == kNoProperties);
-    messages_.at(*expected).holder = ConsumerId{};
-    if (no_ack) messages_.erase(*expected);
+    messages_.at(got->seq.value).holder = ConsumerId{};
+    if (no_ack) messages_.erase(got->seq.value);
   }
 
   void change(unsigned a, unsigned b) {
@@ -259,8 +354,28 @@ class SelectionRun {
       for (auto& [seq, message] : messages_) message.due = b % 4 == 0 ? 0 : message.due;
     } else if (a % 4 == 2) {
       queue_.leave_journal(journal_file_++, b % 2 == 0, &effects_);
-    } else if (unacked().empty()) {
+    } else if (unacked().empty() && !(settings.group_concurrency && has_waits())) {
       settings.group_by = settings.group_by ? std::nullopt : std::optional<std::string>("exchange");
+    }
+    queue_.apply_settings(settings, now_, &effects_);
+  }
+
+  // When groups are formed, a waiting message counts toward its limit only from its group's turn
+  // on.
+  bool has_waits() const {
+    return std::ranges::any_of(messages_, [this](const auto& it) { return it.second.due > now_; });
+  }
+
+  void change_limits(unsigned a, unsigned b) {
+    config::QueueSettings& settings = options_.settings;
+    if (a % 4 == 0) {
+      settings.delivery_rate = b % 3 == 0 ? std::nullopt : std::optional(62.5 + b * 3);
+      if (!settings.delivery_rate) paced_at_.clear();
+      if (!paced_at_.empty()) paced_at_ = {paced_at_.back()};
+    } else if (a % 4 == 1 && unacked().empty()) {
+      settings.group_concurrency.reset();
+    } else if (settings.group_concurrency || !has_waits()) {
+      settings.group_concurrency = b % 4;
     }
     queue_.apply_settings(settings, now_, &effects_);
   }
@@ -275,12 +390,13 @@ class SelectionRun {
         if (effect.kind == Effect::Kind::kDeadLetter) check_death(effect);
       }
     }
+    update_offers();
   }
 
   void check_delivery(const Effect& effect) {
     const std::uint64_t seq = effect.seq.value;
     RC_ASSERT(has_credit(effect.consumer));
-    RC_ASSERT(first_for(consumers_.at(effect.consumer).rule).value_or(0) == seq);
+    check_choice(consumers_.at(effect.consumer).rule, seq);
     RC_ASSERT(effect.delivery_count == messages_.at(seq).returns);
     RC_ASSERT(effect.message->properties() == kNoProperties);
     messages_.at(seq).holder = effect.consumer;
@@ -314,8 +430,9 @@ class SelectionRun {
       follow();
       busy |= disk_.finish_read(now_, &effects_);
       follow();
-      // Expiry pauses for a moment between the pages that it reads.
-      const bool is_due = queue_.next_deadline().value_or(kNever) <= now_ + 2;
+      // Expiry and fair delivery pause for a moment between the pages that they read.
+      const MonotonicMs pause_ms = options_.settings.groups_take_turns() ? 5 : 2;
+      const bool is_due = queue_.next_deadline().value_or(kNever) <= now_ + pause_ms;
       if (is_due) advance(1);
       busy |= is_due || queue_.take_wake_up();
     }
@@ -330,7 +447,7 @@ class SelectionRun {
     RC_ASSERT(queue_.counts().unacked == unacked().size());
     RC_ASSERT(std::ssize(ready) - undelivered_ <= options_.settings.max_length.value_or(INT64_MAX));
     for (const auto& [id, worker] : consumers_)
-      RC_ASSERT(!has_credit(id) || !first_for(worker.rule));
+      RC_ASSERT(!has_credit(id) || !has_message_for(worker.rule));
     std::uint64_t delayed = 0;
     std::uint64_t unwanted = 0;
     for (const std::uint64_t seq : ready) {
@@ -376,6 +493,10 @@ class SelectionRun {
   Effects effects_;
   std::map<std::uint64_t, Naive> messages_;
   std::map<ConsumerId, Worker> consumers_;
+  std::map<std::string, Offer> offers_;
+  std::map<std::string, std::uint64_t> served_at_;  // The number of each group's last delivery.
+  std::uint64_t deliveries_ = 0;
+  std::vector<MonotonicMs> paced_at_;  // The deliveries that count toward the present rate.
 };
 
 // Runs a case that random steps rarely reach. Each step has the arguments of SelectionRun::step().
@@ -435,14 +556,22 @@ TEST(SelectionModel, ACancelledWaitDoesNotReturnWhenRetriesAreTurnedOnAgain) {
       64, {{33, 0, 1}, {3, 2, 1}, {35, 0, 0}, {93, 1, 0}, {32, 0, 0}, {93, 1, 1}, {98, 0, 0}}));
 }
 
-RC_GTEST_PROP(SelectionModel, EachConsumerGetsTheFirstAvailableMessageThatItsRuleMatches, ()) {
+void run_random_selection(unsigned features_end, unsigned steps_end) {
   const auto below = [](unsigned end) { return rc::gen::resize(100, rc::gen::inRange(0U, end)); };
-  SelectionRun run(*below(512));
+  SelectionRun run(*below(features_end));
   const auto steps =
       *rc::gen::scale(4, rc::gen::container<std::vector<std::tuple<unsigned, unsigned, unsigned>>>(
-                             rc::gen::tuple(below(100), below(1000), below(1000))));
+                             rc::gen::tuple(below(steps_end), below(1000), below(1000))));
   for (const auto& [what, a, b] : steps) run.step(what, a, b);
   run.drain();
+}
+
+RC_GTEST_PROP(SelectionModel, EachConsumerGetsTheFirstAvailableMessageThatItsRuleMatches, ()) {
+  run_random_selection(512, 100);
+}
+
+RC_GTEST_PROP(SelectionModel, GroupsTakeTurnsWithinTheirLimitsAndTheRate, ()) {
+  run_random_selection(32768, 102);
 }
 
 }  // namespace
