@@ -250,6 +250,34 @@ Complaint check_retry_type(const FieldValue& value, FieldTable, QueueSettings* o
   return {};
 }
 
+// REQUIRES: the other retry arguments were checked before.
+Complaint check_retry_backoff(const FieldValue& value, FieldTable, QueueSettings* out) {
+  const auto backoff = read_retry_backoff(value);
+  if (!backoff) return quoted("expected linear or exponential");
+  if (*backoff == RetryBackoff::kExponential && !retry_waits_can_grow(*out)) {
+    return quoted(
+        "needs x-delayed-retry-type, x-delayed-retry-min above 0, and a larger "
+        "x-delayed-retry-max");
+  }
+  out->retry_backoff = backoff;
+  return {};
+}
+
+// REQUIRES: x-group-by was checked before.
+Complaint check_group_concurrency(const FieldValue& value, FieldTable, QueueSettings* out) {
+  std::int64_t limit = 0;
+  Complaint complaint = read_non_negative(value, &limit);
+  if (complaint.empty() && !out->group_by) complaint = quoted("needs x-group-by");
+  if (complaint.empty()) out->group_concurrency = static_cast<std::uint64_t>(limit);
+  return complaint;
+}
+
+Complaint check_delivery_rate(const FieldValue& value, FieldTable, QueueSettings* out) {
+  out->delivery_rate = read_delivery_rate(value);
+  if (!out->delivery_rate) return quoted("expected a number above 0, in messages per second");
+  return {};
+}
+
 Complaint check_paused(const FieldValue& value, FieldTable, QueueSettings* out) {
   const auto on = value.boolean();
   if (!on) return unacceptable_type(value);
@@ -298,6 +326,9 @@ constexpr auto kRules = std::to_array<ArgumentRule>({
     {"x-delayed-retry-max", ArgumentRule::kNoStreams,
      check_retry_wait<&QueueSettings::retry_max_ms>, true},
     {"x-delayed-retry-type", ArgumentRule::kNoStreams, check_retry_type, true},
+    {"x-delayed-retry-backoff", ArgumentRule::kNoStreams, check_retry_backoff, true},
+    {"x-group-concurrency", ArgumentRule::kNoStreams, check_group_concurrency, true},
+    {"x-delivery-rate", ArgumentRule::kNoStreams, check_delivery_rate, true},
     {"x-paused", ArgumentRule::kNoStreams, check_paused, true},
 });
 

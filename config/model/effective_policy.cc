@@ -1,6 +1,7 @@
 #include "config/model/effective_policy.h"
 
 #include <algorithm>
+#include <functional>
 #include <initializer_list>
 #include <limits>
 #include <map>
@@ -109,6 +110,9 @@ ClaimsByKey claims_on_queue(const QueueSettings& from_arguments, const Effective
   if (from_arguments.dead_letter_routing_key) claims[kDeadLetterRoutingKey].argument = true;
   if (from_arguments.dead_letter_strategy) claims[kDeadLetterStrategy].argument = true;
   if (from_arguments.group_by) claims[kGroupByKey].argument = true;
+  if (from_arguments.group_concurrency) claims[kGroupConcurrencyKey].argument = true;
+  if (from_arguments.delivery_rate) claims[kDeliveryRateKey].argument = true;
+  if (from_arguments.retry_backoff) claims[kRetryBackoffKey].argument = true;
   if (from_arguments.retry_type) claims[kRetryTypeKey].argument = true;
   return claims;
 }
@@ -148,6 +152,21 @@ Source lowest(const NumberKey& key, const Claims& claims, QueueSettings* setting
   return source;
 }
 
+// As lowest(), for a limit that may be a fraction, or 0 for none.
+template <typename Number, typename Read>
+Source strictest(std::string_view key, const Claims& claims, const Read& read,
+                 std::optional<Number>* limit) {
+  Source source = Source::kArgument;
+  for (const Source candidate : {Source::kPolicy, Source::kOperatorPolicy}) {
+    const auto value = value_in(from(candidate, key, claims).policy, key);
+    const Number current = limit->value_or(0);
+    if (!value || (current > 0 && static_cast<double>(current) <= delivery_bound(*value))) continue;
+    *limit = read(*value);
+    source = candidate;
+  }
+  return source;
+}
+
 void take_string(std::string_view key, Source source, const Claims& claims,
                  std::optional<std::string>* to) {
   if (source == Source::kPolicy) *to = string_in(claims.policy, key);
@@ -163,6 +182,10 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
   for (const NumberKey& number : kNumbers) {
     if (number.name == key) return lowest(number, claims, settings);
   }
+  if (key == kDeliveryRateKey)
+    return strictest(key, claims, read_delivery_rate, &settings->delivery_rate);
+  if (key == kGroupConcurrencyKey)
+    return strictest(key, claims, std::mem_fn(&FieldValue::integer), &settings->group_concurrency);
   if (key == kOverflow) {
     const bool quorum = settings->type == QueueType::kQuorum;
     const Source source =
@@ -197,6 +220,8 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
     take_string(key, source, claims, &settings->group_by);
   } else if (key == kRetryTypeKey && source != Source::kArgument) {
     settings->retry_type = read_retry_type(*value_in(from(source, key, claims).policy, key));
+  } else if (key == kRetryBackoffKey && source != Source::kArgument) {
+    settings->retry_backoff = read_retry_backoff(*value_in(from(source, key, claims).policy, key));
   } else if (key == kDeadLetterStrategy && source == Source::kPolicy) {
     settings->dead_letter_strategy = string_in(claims.policy, key) == "at-least-once"
                                          ? DeadLetterStrategy::kAtLeastOnce

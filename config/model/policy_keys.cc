@@ -100,6 +100,12 @@ bool a_group_field(const FieldValue& value) {
 bool a_retry_type(const FieldValue& value) {
   return read_retry_type(value).has_value();
 }
+bool a_retry_backoff(const FieldValue& value) {
+  return read_retry_backoff(value).has_value();
+}
+bool a_delivery_rate(const FieldValue& value) {
+  return read_delivery_rate(value).has_value();
+}
 bool a_retry_wait(const FieldValue& value) {
   return read_retry_wait(value).has_value();
 }
@@ -119,11 +125,14 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"dead-letter-exchange", Key::kNoStreams, false, a_string, "dead letter exchange name"},
     {"dead-letter-routing-key", Key::kNoStreams, false, a_routing_key, "dead letter routing key"},
     {"dead-letter-strategy", Key::kQuorumOnly, false, a_strategy, "dead letter strategy"},
+    {kRetryBackoffKey, Key::kNoStreams, true, a_retry_backoff, "backoff (linear, exponential)"},
     {kRetryMaxKey, Key::kClassicIfNamed, true, a_retry_wait, "retry delay in milliseconds", true},
     {kRetryMinKey, Key::kClassicIfNamed, true, a_retry_wait, "retry delay in milliseconds", true},
     {kRetryTypeKey, Key::kClassicIfNamed, true, a_retry_type,
      "retry type (disabled, all, failed, returned)", true},
     {"delivery-limit", Key::kClassicIfNamed, true, an_integer, "delivery limit"},
+    {kDeliveryRateKey, Key::kNoStreams, true, a_delivery_rate,
+     "rate (messages per second, above 0)"},
     {kExpectedDiscardsKey, Key::kAllTypes, true, a_list_of_reasons,
      "list of reasons (all, unroutable, expired, overflow, rejected, delivery_limit, "
      "dead_letter_cycle, duplicate, purged, queue_deleted, undeliverable)"},
@@ -134,6 +143,8 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
      true},
     {kGroupByKey, Key::kNoStreams, false, a_group_field,
      "field to group by (such as routing_key or body.customer.id)"},
+    {kGroupConcurrencyKey, Key::kNoStreams, true, non_negative,
+     "number of unacked messages per group"},
     {"ha-mode", Key::kClassicOnly, false, any, ""},
     {"ha-params", Key::kClassicOnly, false, any, ""},
     {"ha-promote-on-failure", Key::kClassicOnly, false, any, ""},

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
+#include <limits>
 
 #include "config/rule/parser.h"
+#include "config/rule/value.h"
 
 namespace leveret::config {
 
@@ -30,6 +33,29 @@ std::optional<RetryType> read_retry_type(const protocol::FieldValue& value) {
 std::optional<std::int64_t> read_retry_wait(const protocol::FieldValue& value) {
   const auto ms = value.type == 'T' ? std::nullopt : value.integer();
   return ms && *ms >= 0 && *ms <= kExpiryMaxMs ? ms : std::nullopt;
+}
+
+std::optional<RetryBackoff> read_retry_backoff(const protocol::FieldValue& value) {
+  if (value.string() == "linear") return RetryBackoff::kLinear;
+  if (value.string() == "exponential") return RetryBackoff::kExponential;
+  return std::nullopt;
+}
+
+std::optional<double> read_delivery_rate(const protocol::FieldValue& value) {
+  const rule::Value rate = rule::Value::of_header(value);
+  if (value.type == 'T' || !rate.is_number() || !std::isfinite(rate.real) || rate.real <= 0)
+    return std::nullopt;
+  return rate.real;
+}
+
+bool retry_waits_can_grow(const QueueSettings& settings) {
+  const std::int64_t min_ms = settings.retry_min_ms.value_or(0);
+  return settings.retry_type.value_or(RetryType::kDisabled) != RetryType::kDisabled && min_ms > 0 &&
+         settings.retry_max_ms.value_or(0) > min_ms;
+}
+
+double delivery_bound(const protocol::FieldValue& value) {
+  return read_delivery_rate(value).value_or(std::numeric_limits<double>::infinity());
 }
 
 bool lacks_retry_min(protocol::FieldTable definition) {

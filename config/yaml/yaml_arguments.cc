@@ -20,7 +20,16 @@ namespace leveret::config {
 
 namespace {
 
-enum class Form : std::uint8_t { kMilliseconds, kBytes, kCount, kSwitch, kWord, kName, kRule };
+enum class Form : std::uint8_t {
+  kMilliseconds,
+  kBytes,
+  kCount,
+  kNumber,
+  kSwitch,
+  kWord,
+  kName,
+  kRule
+};
 
 struct Known {
   std::string_view name;
@@ -55,6 +64,9 @@ constexpr auto kQueueKeys = std::to_array<Known>({
     {"dead-letter-exchange", Form::kName},
     {"dead-letter-routing-key", Form::kName},
     {"group-by", Form::kRule},
+    {"group-concurrency", Form::kCount, true},
+    {"delivery-rate", Form::kNumber, true},
+    {"delayed-retry-backoff", Form::kWord},
     {"delayed-retry-type", Form::kWord},
     {"delayed-retry-min", Form::kMilliseconds, true},
     {"delayed-retry-max", Form::kMilliseconds, true},
@@ -99,6 +111,8 @@ constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
                                                          "disabled",
                                                          "failed",
                                                          "returned",
+                                                         "linear",
+                                                         "exponential",
                                                          "direct",
                                                          "fanout",
                                                          "topic",
@@ -168,6 +182,10 @@ void rewrite(const Known& known, const YamlValue& value, YamlNode* node) {
       if (is_plain_integer(*node)) return;
       if (const auto bytes = parse_size(node->text)) result = std::to_string(*bytes);
       expected = "bytes, or a size such as 128MiB";
+      break;
+    case Form::kNumber:
+      // A number in quotes counts too.
+      result = node->text;
       break;
     case Form::kCount:
       if (is_plain_integer(*node)) return;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 #include "config/model/argument_rules.h"
 #include "config/model/router_binding.h"
@@ -22,6 +23,13 @@ constexpr std::string_view kConsumerTimeoutHeader = "x-consumer-timeout";
 constexpr auto kTextArguments = std::to_array<std::string_view>(
     {"x-dead-letter-exchange", "x-dead-letter-routing-key", "x-stream-key-header", "x-group-by"});
 
+std::optional<double> read_fraction(std::string_view text) {
+  double number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
 // Headers have no types. If the guess is wrong, the broker's check of the argument says so.
 void add_typed_argument(const wire::Header& header, protocol::FieldTableBuilder* arguments) {
   const auto [name, value] = header;
@@ -29,6 +37,8 @@ void add_typed_argument(const wire::Header& header, protocol::FieldTableBuilder*
   const bool is_true = value == "true" || value == "True";
   if (const auto number = whole_number<std::int64_t>(value); number && !is_text) {
     arguments->int64(name, *number);
+  } else if (const auto rate = read_fraction(value); rate && name == "x-delivery-rate") {
+    arguments->real(name, *rate);
   } else if (!is_text && (is_true || value == "false" || value == "False")) {
     arguments->boolean(name, is_true);
   } else {

@@ -1,5 +1,6 @@
 #include "config/model/redelivery_keys.h"
 
+#include <cmath>
 #include <gtest/gtest.h>
 #include <memory>
 #include <string>
@@ -143,6 +144,42 @@ TEST(RedeliveryKeys, APolicyReplacesTheDefaultLimitOfRabbitMq4) {
         effective_queue(declared, {std::make_shared<const PolicyDefinition>(policy)}, {});
     use_rabbitmq4_defaults(&queue);
     EXPECT_EQ(queue.settings.delivery_limit.value_or(-1), limit);
+  }
+}
+
+TEST(RedeliveryKeys, TheStrictestRateAndConcurrencyApply) {
+  const auto with = [](const std::string& policy, const std::string& of_operator) {
+    return in_force_for(
+        "queues: [{name: q, arguments: {x-group-by: a, x-group-concurrency: 0, x-delivery-rate: "
+        "'2.5'}}]\n"
+        "policies: [{name: p, pattern: q, definition: {" +
+        policy +
+        "}}]\n"
+        "operator_policies: [{name: p, pattern: q, definition: {" +
+        of_operator + "}}]");
+  };
+  EXPECT_EQ(with("delivery-rate: 3", "delivery-rate: 4").delivery_rate, 2.5);
+  EXPECT_EQ(with("delivery-rate: 0.5", "delivery-rate: 1").delivery_rate, 0.5);
+  EXPECT_EQ(with("group-concurrency: 5", "group-concurrency: 0").group_concurrency, 5U);
+  EXPECT_EQ(with("group-concurrency: 5", "group-concurrency: 2").group_concurrency, 2U);
+  EXPECT_EQ(with("delayed-retry-backoff: exponential", "max-length: 1").retry_backoff,
+            RetryBackoff::kExponential);
+}
+
+TEST(RedeliveryKeys, ARateMayBeADecimal) {
+  EXPECT_EQ(read_delivery_rate({'D', std::string_view("\1\0\0\0\5", 5)}), 0.5);
+}
+
+TEST(RedeliveryKeys, AStoredQueueOpensWithoutTheLimitsThatADeclarationWouldRefuse) {
+  for (const std::string& argument :
+       {FieldTableBuilder().real("x-delivery-rate", std::nan("")).take(),
+        FieldTableBuilder().real("x-delivery-rate", HUGE_VAL).take(),
+        FieldTableBuilder().int32("x-group-concurrency", 2).take(),
+        FieldTableBuilder().string("x-delayed-retry-backoff", "exponential").take()}) {
+    EXPECT_NE(declaration_error(argument), "");
+    QueueSettings settings;
+    EXPECT_EQ(restore_queue_arguments({"/", "q"}, FieldTable(argument), &settings).size(), 1U);
+    EXPECT_EQ(settings, QueueSettings());
   }
 }
 
