@@ -56,9 +56,11 @@ class Ledger:
         return message
 
     def _check_group_order(self, message):
-        assert all(other.customer != message.customer for other in self.unacked), \
-            f"order: {self.name} delivered {message} while another of its group was unacked"
-        if message.id not in self.repeatable and message.id not in self.unordered:
+        limit = max(self.arguments.get("x-group-concurrency", keys.get("group-concurrency", 1)) or math.inf
+                    for keys in self.policies)
+        assert limit == math.inf or sum(other.customer == message.customer for other in self.unacked) < limit, \
+            f"order: {self.name} delivered {message} while {limit} of its group were unacked"
+        if limit == 1 and message.id not in self.repeatable and message.id not in self.unordered:
             newest = self.newest_of_customer.get(message.customer, 0)
             assert message.id >= newest, f"order: {self.name} delivered {message} after {newest}"
             self.newest_of_customer[message.customer] = message.id

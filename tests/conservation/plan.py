@@ -49,15 +49,19 @@ class Plan:
 def policy_keys(rng, chance):
     choices = {"group-by": ["customer", "body.customer"], "message-ttl": [0, 50, 300, 3600000],
                "max-length": [5, 100, 400], "max-length-bytes": [2000000, 6000000, 10 ** 9],
-               "delivery-limit": [0, 2, 50], "delayed-retry-type": ["all", "failed", "returned"]}
+               "delivery-limit": [0, 2, 50], "delayed-retry-type": ["all", "failed", "returned"],
+               "group-concurrency": [0, 1, 3], "delivery-rate": [2500.5, 20000]}
     keys = {key: rng.choice(values) for key, values in choices.items() if rng.random() < chance}
     if "delayed-retry-type" in keys:
-        keys |= {"delayed-retry-min": rng.choice([1, 20, 100]), "delayed-retry-max": 150}
+        keys |= {"delayed-retry-min": rng.choice([1, 20, 100]), "delayed-retry-max": 150,
+                 "delayed-retry-backoff": rng.choice(["linear", "exponential"])}
     return keys
 
 
 def queue_arguments(rng, name):
     keys = policy_keys(rng, 0.25)
+    if "group-concurrency" in keys:
+        keys.setdefault("group-by", "customer")
     for key, value, chance in (("queue-type", "quorum", 0.4), ("max-priority", rng.choice([1, 4]), 0.3),
                                ("single-active-consumer", True, 0.1), ("message-deduplication", True, 0.2),
                                ("dead-letter-exchange", "dead." + name, 0.75), ("overflow", "reject-publish", 0.2)):

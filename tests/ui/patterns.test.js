@@ -23,6 +23,11 @@ pageTest('a queue shows its selectors, groups and retries, and can be paused and
   await tile(it, 'Active groups', '1');
   await it.sees('body.order = 0 OR body.urgent');
   assert.deepEqual(await it.page.locator('.heading .badge').allInnerTexts(), ['classic', 'durable', 'retry', 'groups']);
+  await it.follow('Groups');
+  await it.page.getByRole('row', { name: /^0 1 0 / }).waitFor();
+  await it.type({ 'Filter by key': 'other' });
+  await it.press('Reload');
+  await it.sees('There are no such groups.');
 
   await it.press('Pause delivery');
   await it.sees('a long pause can drop messages');

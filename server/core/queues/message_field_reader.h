@@ -10,7 +10,7 @@
 namespace leveret::server {
 
 // Gives consumers' rules and x-group-by the same view of a message that a router's rules have.
-// Only the loop that owns the reader uses it.
+// Only the thread that owns the reader uses it.
 class MessageFieldReader final : public queue::FieldReader {
  public:
   config::rule::FieldSource& open(const queue::Message& message) override;

@@ -53,7 +53,8 @@ ConsumerId QueueDispatcher::add_consumer(const Consumer& consumer,
                                          const queue::ConsumerSpec& terms) {
   queue::ConsumerSpec spec = terms;
   read_selector(host_.identity(), consumer, &spec.selector);
-  if (terms.no_ack && core_.settings().group_by) warn_about_groups({.auto_ack_consumers = 1});
+  if (terms.no_ack && core_.settings().limits_groups())
+    warn_about_groups({.auto_ack_consumers = 1});
   return core_.add_consumer(spec, loop_.now());
 }
 

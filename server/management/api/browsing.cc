@@ -40,16 +40,6 @@ bool may_read_named(Call& call, const std::string& vhost, const std::string& nam
   });
 }
 
-QueueRows readable_queue(Call& call) {
-  if (!may_read_named(call, call["vhost"], call["name"])) throw ApiError::not_authorised();
-  QueueRows rows(call.node, {call["vhost"], call["name"]});
-  require_found(!rows.empty());
-  if (!may_browse(call, rows.front().listed)) throw ApiError::not_authorised();
-  if (rows.front().listed.exclusive_owner != ConnectionId())
-    throw std::invalid_argument(config::locked_error(call["name"], call["vhost"]).text);
-  return rows;
-}
-
 // The messages that a peek returns, each with its position from 0, and whether more would match.
 struct PeekResult {
   std::deque<std::pair<std::uint64_t, queue::Entry>> shown;
@@ -402,6 +392,16 @@ void refuse_extra_keys(const JsonFields& json, std::initializer_list<std::string
       throw std::invalid_argument(
           fmt::format("'{}' is not understood; expected {}", key, fmt::join(known, ", ")));
   }
+}
+
+QueueRows readable_queue(Call& call) {
+  if (!may_read_named(call, call["vhost"], call["name"])) throw ApiError::not_authorised();
+  QueueRows rows(call.node, {call["vhost"], call["name"]});
+  require_found(!rows.empty());
+  if (!may_browse(call, rows.front().listed)) throw ApiError::not_authorised();
+  if (rows.front().listed.exclusive_owner != ConnectionId())
+    throw std::invalid_argument(config::locked_error(call["name"], call["vhost"]).text);
+  return rows;
 }
 
 bool may_browse(Call& call, const ListedQueue& queue) {

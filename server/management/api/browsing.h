@@ -18,6 +18,10 @@ void refuse_extra_keys(const JsonFields& json, std::initializer_list<std::string
 // Whether the user has the permissions to read the messages of this queue.
 bool may_browse(Call& call, const ListedQueue& queue);
 
+// Returns the queue in the request's path. Throws if it is missing or exclusive, or if the user may
+// not read it.
+QueueRows readable_queue(Call& call);
+
 // Writes the fields of one message of `from`.
 void write_browsed(JsonWriter& out, const Call& call, const ListedQueue& from,
                    const queue::Entry& entry, const PayloadFormat& format);

@@ -44,17 +44,17 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
   static const std::vector<ParsedEndpoint> kAll = [] {
     std::vector<ParsedEndpoint> all{{{"GET", "", Role::kManagement, describe_endpoints}, {}}};
     for (const auto table :
-         {attention_endpoints,   backup_endpoints,       binding_endpoints,
-          browsing_endpoints,    cluster_endpoints,      configuration_endpoints,
-          connection_endpoints,  definition_endpoints,   exchange_endpoints,
-          federation_endpoints,  health_endpoints,       log_endpoints,
-          map_endpoints,         message_endpoints,      node_endpoints,
-          parameter_endpoints,   policy_endpoints,       policy_preview_endpoints,
-          queue_endpoints,       retained_endpoints,     route_endpoints,
-          router_endpoints,      search_endpoints,       batch_endpoints,
-          tail_endpoints,        unacked_endpoints,      user_endpoints,
-          vhost_endpoints,       mqtt_session_endpoints, discarded_endpoints,
-          find_message_endpoints}) {
+         {attention_endpoints,    backup_endpoints,       binding_endpoints,
+          browsing_endpoints,     cluster_endpoints,      configuration_endpoints,
+          connection_endpoints,   definition_endpoints,   exchange_endpoints,
+          federation_endpoints,   health_endpoints,       log_endpoints,
+          map_endpoints,          message_endpoints,      node_endpoints,
+          parameter_endpoints,    policy_endpoints,       policy_preview_endpoints,
+          queue_endpoints,        retained_endpoints,     route_endpoints,
+          router_endpoints,       search_endpoints,       batch_endpoints,
+          tail_endpoints,         unacked_endpoints,      user_endpoints,
+          vhost_endpoints,        mqtt_session_endpoints, discarded_endpoints,
+          find_message_endpoints, group_endpoints}) {
       for (const Endpoint& endpoint : table())
         all.push_back({endpoint, split_words(endpoint.pattern, "/")});
     }

@@ -46,6 +46,7 @@ Endpoints discarded_endpoints();
 Endpoints exchange_endpoints();
 Endpoints federation_endpoints();
 Endpoints find_message_endpoints();
+Endpoints group_endpoints();
 Endpoints health_endpoints();
 Endpoints log_endpoints();
 Endpoints map_endpoints();

@@ -40,6 +40,7 @@ HttpLane& ApiLanes::of(const Match& match) {
   if (endpoint.method == "GET") {
     // It reads whole backlogs, and must not keep a liveness probe waiting.
     if (endpoint.pattern == "health/checks/balance") return sends;
+    if (pattern_ends_with(endpoint, {"/groups"})) return bulk;
     if (is_health_word(split_at(endpoint.pattern, '/').first)) return health;
     return names_one_object(match) ? reads : lists;
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "config/model/policy_keys.h"
+#include "config/model/redelivery_keys.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 
@@ -36,7 +37,11 @@ std::map<std::string_view, protocol::FieldValue> merged_keys(
     const auto bound = [](const protocol::FieldValue& of) {
       return static_cast<std::uint64_t>(of.integer().value_or(-1));
     };
-    if (bound(value) <= bound(keys[key])) keys[key] = value;
+    const bool limits_delivery =
+        key == config::kDeliveryRateKey || key == config::kGroupConcurrencyKey;
+    if (limits_delivery ? config::delivery_bound(value) <= config::delivery_bound(keys[key])
+                        : bound(value) <= bound(keys[key]))
+      keys[key] = value;
   }
   return keys;
 }

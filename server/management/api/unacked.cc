@@ -1,3 +1,5 @@
+#include "server/management/api/unacked.h"
+
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -13,14 +15,8 @@ HttpResponse get_unacked(Call& call) {
   constexpr std::size_t kShown = 200;
   const QueueRows queues(call.node, {call["vhost"], call["name"]});
   require_found(!queues.empty());
-  const QueueState& state = queues.front().state;
-  std::uint64_t of_consumers = 0;
-  for (const auto& [id, unacked] : state.unacked_by_consumer) of_consumers += unacked;
-  // Any connection may hold a message by basic.get, or for a consumer that it has cancelled.
   const std::vector<ConnectionState> connections =
-      of_consumers == state.depth.unacked && !state.stream
-          ? connection_states(call.node, state.consumer_connections)
-          : connection_states(call.node);
+      connections_with_unacked(call.node, queues.front().state);
   const std::vector<UnackedMessage> all =
       oldest_unacked_messages(call.node, connections, queues.front().listed.id, kShown);
   Listing list(call, Listing::Pages::kOnRequest);
@@ -30,13 +26,8 @@ HttpResponse get_unacked(Call& call) {
       // The stream may have grown since its state was taken.
       out.field("id", stream ? queue::stream_offset_of(it.seq, stream->next_offset + UINT32_MAX)
                              : it.seq.value)
-          .field("held_ms", it.held_ms)
-          .field("delivery_tag", it.delivery_tag)
-          .field("consumer_tag", it.consumer);
-      out.field("connection_name", it.connection->name)
-          .field("user_provided_name", it.connection->client_name())
-          .field("user", it.connection->user)
-          .field("channel", it.channel);
+          .field("delivery_tag", it.delivery_tag);
+      write_holder(out, it);
       if (group) out.field("group", *group);
     };
     list.add(write, it.connection->label() + " " + it.consumer);
@@ -45,6 +36,24 @@ HttpResponse get_unacked(Call& call) {
 }
 
 }  // namespace
+
+std::vector<ConnectionState> connections_with_unacked(BrokerContext& node,
+                                                      const QueueState& queue) {
+  std::uint64_t of_consumers = 0;
+  for (const auto& [id, unacked] : queue.unacked_by_consumer) of_consumers += unacked;
+  // Any connection may hold a message by basic.get, or for a consumer that it has cancelled.
+  return of_consumers == queue.depth.unacked && !queue.stream
+             ? connection_states(node, queue.consumer_connections)
+             : connection_states(node);
+}
+
+void write_holder(JsonWriter& out, const UnackedMessage& message) {
+  out.field("held_ms", message.held_ms).field("consumer_tag", message.consumer);
+  out.field("connection_name", message.connection->name)
+      .field("user_provided_name", message.connection->client_name())
+      .field("user", message.connection->user)
+      .field("channel", message.channel);
+}
 
 Endpoints unacked_endpoints() {
   return {{"GET", "queues/:vhost/:name/unacked", Role::kManagement, get_unacked}};

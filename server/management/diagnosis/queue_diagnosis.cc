@@ -7,6 +7,7 @@
 #include <set>
 #include <utility>
 
+#include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
 #include "protocol/utf8.h"
 #include "server/core/queues/mqtt_names.h"
@@ -213,6 +214,19 @@ std::string QueueDiagnosis::reason(const std::vector<ConsumerRow>& consumers) co
   return fmt::format("{}", fmt::join(sentences, " "));
 }
 
+std::string QueueDiagnosis::describe_limits() const {
+  if (settings_.paused || depth_.ready <= selection_.delayed + selection_.unmatched) return "";
+  // Without consumers, clients may poll with basic.get.
+  if (!queue_.state.could_deliver && depth_.consumers > 0) return "";
+  if (settings_.groups_take_turns() && settings_.limits_groups() && !selection_.has_free_group)
+    return " " + format_text("why.group_limit", {{"n", *settings_.group_concurrency}});
+  if (settings_.delivery_rate && selection_.is_paced)
+    return " " + format_text("why.rate", {{"rate", fmt::format("{:g}", *settings_.delivery_rate)}});
+  if (settings_.group_by && !settings_.group_concurrency && queue_.state.could_deliver)
+    return " " + format_text("why.groups", {{"n", selection_.groups}});
+  return "";
+}
+
 std::string QueueDiagnosis::describe_state(const std::vector<ConsumerRow>& consumers) const {
   std::string text = main_reason(consumers);
   if (depth_.waiting > 0)
@@ -220,10 +234,13 @@ std::string QueueDiagnosis::describe_state(const std::vector<ConsumerRow>& consu
                       depth_.waiting_awaits_disk ? "why.waiting_for_disk" : "why.waiting_for_room",
                       {{"n", depth_.waiting}, {"name", queue_.name()}});
   if (selection_.delayed > 0) text += " " + format_text("why.delayed", {{"n", selection_.delayed}});
-  if (settings_.group_by && queue_.state.could_deliver &&
-      depth_.ready > selection_.delayed + selection_.unmatched) {
-    text += " " + format_text("why.groups", {{"n", selection_.groups}});
-  }
+  text += describe_limits();
+  // A policy cannot be refused for these, because the missing keys may come from arguments.
+  if (settings_.group_concurrency && !settings_.group_by)
+    text += " " + format_text("why.concurrency_unused");
+  if (settings_.retry_backoff == config::RetryBackoff::kExponential &&
+      !config::retry_waits_can_grow(settings_))
+    text += " " + format_text("why.backoff_unused");
   if (settings_.group_by && selection_.ungrouped > 0) {
     const std::string& field = *settings_.group_by;
     text += " " + format_text("why.ungrouped", {{"n", selection_.ungrouped}, {"field", field}});
@@ -264,6 +281,9 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
     const char* key = settings_.single_active_consumer ? "why.unmatched_active" : "why.unmatched";
     return format_text(key, {{"n", selection_.unmatched}}) + describe_rules(consumers);
   }
+  // Consumers that wait for the rate are not slow.
+  if (what == "grows" && selection_.is_paced && queue_.state.could_deliver)
+    return describe_flow("why.grows");
   if (what == "grows") return describe_flow("why.grows") + " " + describe_consumers(consumers);
   if (what == "stuck")
     return format_text("why.stuck", values) + " " + describe_consumers(consumers);

@@ -54,6 +54,8 @@ class QueueDiagnosis {
   std::string main_reason(const std::vector<ConsumerRow>& consumers) const;
   // Empty, or a sentence with a leading space.
   std::string describe_rules(const std::vector<ConsumerRow>& consumers) const;
+  // What groups and the delivery rate hold back. Empty, or a sentence with a leading space.
+  std::string describe_limits() const;
   std::string describe_flow(std::string_view key) const;
   std::string describe_consumers(const std::vector<ConsumerRow>& consumers) const;
 

@@ -176,9 +176,7 @@ void add_skipped_classic_queues(std::vector<Finding>& all, const BrokerContext& 
 }
 
 void add_unordered_groups(std::vector<Finding>& all, const Suspects& stats) {
-  const auto has_groups = [](const QueueRow& row) {
-    return row.listed.settings.group_by.has_value();
-  };
+  const auto has_groups = [](const QueueRow& row) { return row.listed.settings.limits_groups(); };
   if (std::ranges::none_of(stats.queues, has_groups)) return;
   struct Consumers {
     int count = 0;

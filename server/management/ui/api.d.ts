@@ -131,6 +131,10 @@ type Consumer = Flags<'active' | 'exclusive' | 'ack_required'> &
     offset_lag?: number;
     channel_details: Holder;
   };
+type MessageGroup = Numbers<'messages_ready' | 'messages_unacknowledged' | 'age_ms'> & {
+  key: string | null;
+  holders: (Holder & { consumer_tag: string })[];
+};
 type Held = Holder & Numbers<'id' | 'channel' | 'held_ms'> & { consumer_tag: string; group?: string };
 
 type Message = Texts<'exchange' | 'routing_key' | 'payload' | 'payload_encoding'> &

@@ -122,6 +122,13 @@ Messages:
       truncate: integer Cuts each payload after this many bytes.
       encoding: auto|base64=auto
     200: FindResult
+  GET /api/queues/{vhost}/{queue}/groups:
+    summary: List the groups of a queue with x-group-by, largest backlog first
+    description: It reads the queue's messages, and needs the same permissions as `peek`.
+    query:
+      count: integer=100 The number of groups to return.
+      name: string Counts only the keys that contain this text.
+    200: MessageGroups
   GET /api/queues/{vhost}/{queue}/unacked: {summary: List the 200 oldest unacked messages and their consumers, 200: UnackedMessage*}
   POST /api/exchanges/{vhost}/{exchange}/tails:
     summary: Start to sample the live messages of an exchange

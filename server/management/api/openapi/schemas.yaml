@@ -298,6 +298,22 @@ TransferResult:
   also_consumed: integer The number of moved messages that a consumer of the source queue also received.
   messages_ready: integer The number of ready messages that are left in the source queue.
   destinations: [{queue: string, matched: integer, done: integer, consumers: integer, problem: string Why messages stayed in the source.}]
+MessageGroups:
+  group_count: integer
+  complete: boolean False if counting took more than 20 seconds, or found more than 100,000 groups.
+  groups:
+    - key: string? The first 200 bytes, or null for the messages without a key.
+      messages_ready: integer
+      messages_unacknowledged: integer
+      age_ms: integer The age of the oldest message.
+      holders: GroupHolder[] Up to ten, taken from the 10,000 oldest deliveries of the queue.
+GroupHolder:
+  held_ms: integer The time since its oldest delivery.
+  consumer_tag: string
+  connection_name: string
+  user_provided_name: string
+  user: string
+  channel: integer
 UnackedMessage:
   id: integer
   held_ms: integer The time since the delivery.

@@ -14,6 +14,38 @@ void list_stream_tracking(const Invocation& call) {
               call.get("queues/{v}/{1}").objects("positions"));
 }
 
+// Adds the column "held_by" to a group of the API.
+JsonFields with_holder_names(const JsonFields& group) {
+  std::string names;
+  for (const JsonFields& holder : group.objects("holders")) {
+    const std::string tag = holder.text_or("consumer_tag");
+    names += fmt::format("{}{}{}{}", names.empty() ? "" : ", ", tag, tag.empty() ? "" : " on ",
+                         holder.text_or("connection_name"));
+  }
+  return JsonFields::parse(server::json_object([&](JsonWriter& out) {
+    for (const auto& [name, value] : group.all()) out.field(name, value);
+    out.field("held_by", names);
+  }));
+}
+
+void list_message_groups(const Invocation& call) {
+  const JsonFields answer = call.get(fmt::format("queues/{{v}}/{{1}}/groups?count={}{}",
+                                                 call.has("count") ? call.count_limit() : 100,
+                                                 call.words.size() > 2 ? "&name={2}" : ""));
+  Rows groups = answer.objects("groups");
+  for (JsonFields& group : groups) group = with_holder_names(group);
+  print_table(call,
+              {"key", "messages_ready", "messages_unacknowledged", "age_ms",
+               call.wants_json() ? "holders" : "held_by"},
+              groups);
+  if (std::ssize(groups) < answer.integer("group_count")) {
+    print_err("These are the largest {} of {} groups. Use --count for more.\n", groups.size(),
+              answer.integer("group_count"));
+  }
+  if (!answer.flag("complete"))
+    print_err("The queue is too large to count completely, so groups or messages are missing.\n");
+}
+
 void delete_queue(const Invocation& call) {
   if (needs_confirmation(call)) {
     const JsonFields queue = call.get(
@@ -92,6 +124,15 @@ CommandGroup queue_commands() {
                           "destination_kind=destination_type routing_key arguments",
        .announcement = "Listing bindings for vhost {v}",
        .run = column_list_handler("bindings/{v}?explain=true")},
+      {.usage = "list_groups QUEUE [TEXT]",
+       .summary = "List the message groups of a queue",
+       .description = "Shows each key of x-group-by with its backlog, the age of its oldest "
+                      "message, and the consumers that hold its messages. The largest backlog "
+                      "comes first. With TEXT, it lists only the keys that contain it.",
+       .example = "list_groups jobs --count 10",
+       .options = {{"count", "NUMBER", "List at most this many groups. The default is 100."}},
+       .announcement = "Listing groups of queue '{1}' in vhost '{v}'",
+       .run = list_message_groups},
       {.usage = "list_stream_tracking QUEUE",
        .summary = "List the stored offsets of stream consumers",
        .description = "Shows where each consumer tag resumes, and how far it is behind.",

@@ -1,7 +1,7 @@
 // The arguments and policy keys that have a form field. docs/queues-and-policies.md and docs/exchanges.md define them.
 import { t } from '../core/words.js';
 import { checkField, selectField, textField } from './fields.js';
-import { durationField, intervalField, nameField, numberField, sizeField } from './value-fields.js';
+import { decimalField, durationField, intervalField, nameField, numberField, sizeField } from './value-fields.js';
 
 /** @typedef {(label: TextKey, given: unknown, vhost: () => string) => Field<unknown>} MakeField */
 
@@ -10,6 +10,8 @@ const asNumber = (given) => (typeof given === 'number' ? given : undefined);
 
 /** @type {MakeField} */
 const duration = (label, given) => durationField(label, asNumber(given));
+/** @type {MakeField} */
+const decimal = (label, given) => decimalField(label, asNumber(given));
 /** @type {MakeField} */
 const size = (label, given) => sizeField(label, asNumber(given));
 /** @type {MakeField} */
@@ -82,6 +84,7 @@ export const SETTING_GROUPS = [
       ['x-delayed-retry-type', 'setting.retry_type', oneOf('all', 'failed', 'returned', 'disabled'), QUEUES, OPERATOR],
       ['x-delayed-retry-min', 'setting.retry_min', duration, QUEUES, OPERATOR],
       ['x-delayed-retry-max', 'setting.retry_max', duration, QUEUES, OPERATOR],
+      ['x-delayed-retry-backoff', 'setting.retry_backoff', oneOf('linear', 'exponential'), QUEUES, OPERATOR],
     ],
   ],
   [
@@ -97,6 +100,8 @@ export const SETTING_GROUPS = [
     'group.consumers',
     [
       ['x-group-by', 'setting.group_by', text('setting.group_by_hint'), QUEUES, POLICY],
+      ['x-group-concurrency', 'setting.group_concurrency', count(), QUEUES, OPERATOR],
+      ['x-delivery-rate', 'setting.rate', decimal, QUEUES, OPERATOR],
       ['x-max-priority', 'setting.priority', count(), QUEUES],
       ['x-consumer-timeout', 'setting.timeout', duration, [...QUEUES, ...STREAMS], { types: QUEUES }],
       ['x-single-active-consumer', 'setting.single', flag, QUEUES],

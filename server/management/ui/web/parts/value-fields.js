@@ -12,6 +12,14 @@ export const numberField = (label, value, min = 0) =>
   makeField(label, lineInput({ type: 'number', min, value }), (text) => (text ? Number(text) : undefined));
 
 /**
+ * As numberField(), but it allows fractions.
+ * @param {TextKey} label
+ * @param {number} [value]
+ */
+export const decimalField = (label, value) =>
+  makeField(label, lineInput({ type: 'number', min: 0, step: 'any', value }), (it) => (it ? Number(it) : undefined));
+
+/**
  * "1m 30s". A number without a unit is refused, since whoever types 30 seldom means milliseconds.
  * @param {string} text
  * @param {Record<string, number>} units

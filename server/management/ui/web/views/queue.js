@@ -5,6 +5,7 @@ import { h } from '../core/dom.js';
 import { live, refresh } from '../core/live.js';
 import { sayBytes, sayCount, sayDuration, t } from '../core/words.js';
 import { messageBrowser } from '../messages/browser.js';
+import { groupList } from '../messages/groups.js';
 import { routeTester } from '../messages/route-tester.js';
 import { bindingList } from '../parts/bindings.js';
 import { aside, badge, badges, button, facts, fileNote, heading, linkButton, panel } from '../parts/blocks.js';
@@ -166,6 +167,7 @@ export default async function () {
   const sections = tabs([
     queue.may_read && ['messages', 'messages', () => messageBrowser(queue, path)],
     ['held', 'unacked', () => [h('p', { class: 'faint' }, t('held.about')), heldList()]],
+    queue.may_read && uses(queue, 'group-by') && ['groups', 'groups', () => groupList(path)],
     ['clients', 'clients', () => live(explained('consumer_details,publishers,positions'), clients)],
     isRoutable && [
       'bindings',
