@@ -100,10 +100,8 @@ bool FairDelivery::index_more(Effects* effects) {
 }
 
 GroupTurns::Group* FairDelivery::next_offer() {
-  constexpr std::uint64_t kWorkPerTaker = 32;
   for (std::size_t level = parts_.ready.highest() + 1; level-- > 0;) {
     if (!turns_.has_any_after(level, 0)) continue;
-    selection_.spend(kWorkPerTaker * (1 + takers_.size()));
     if (GroupTurns::Group* group = turns_.first_after(level, refused_up_to(level))) return group;
   }
   return nullptr;
@@ -114,6 +112,9 @@ FairDelivery::Found FairDelivery::try_offer(GroupTurns::Group& group, MonotonicM
   const std::uint64_t seq = group.offered.seq;
   // It was unacked when the groups were formed, and its group may have older messages.
   if (seq > selection_.grouped_up_to_) return {.pending = !index_more(effects)};
+  // Only a step that makes progress may use up the time, or the index could never grow.
+  constexpr std::uint64_t kWorkPerTaker = 32;
+  selection_.spend(kWorkPerTaker * (1 + takers_.size()));
   const PagedMessages::Located next = parts_.paged.locate(group.offered.level, seq);
   if (next.entry != nullptr) selection_.note_restored(*next.entry, now);
   if (next.seq != seq) {
