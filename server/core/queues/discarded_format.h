@@ -14,8 +14,6 @@ namespace leveret::server {
 
 inline constexpr std::string_view kDiscardedQueue = "leveret.discarded";
 
-// The broker first removes all headers with this prefix, so a publisher cannot forge them.
-inline constexpr std::string_view kDiscardHeaderPrefix = "x-discard-";
 // One of config::kDiscardReasonNames. A lost dead letter has the reason of its loss.
 inline constexpr std::string_view kDiscardReasonHeader = "x-discard-reason";
 // An AMQP timestamp, in seconds. All other headers are strings.
@@ -28,5 +26,12 @@ inline constexpr std::string_view kDiscardQueueHeader = "x-discard-queue";
 inline constexpr std::string_view kDiscardUserHeader = "x-discard-user";
 // Present only if the reason alone says too little; see Discard::because.
 inline constexpr std::string_view kDiscardDetailHeader = "x-discard-detail";
+
+// The broker first removes these headers, so a publisher cannot forge them.
+constexpr bool is_discard_header(std::string_view name) {
+  return name == kDiscardReasonHeader || name == kDiscardTimeHeader ||
+         name == kDiscardExchangeHeader || name == kDiscardRoutingKeyHeader ||
+         name == kDiscardQueueHeader || name == kDiscardUserHeader || name == kDiscardDetailHeader;
+}
 
 }  // namespace leveret::server

@@ -9,9 +9,7 @@ queue::MessageRef as_discarded(const queue::Message& message, const DiscardLabel
                                std::int64_t wall_ms) {
   queue::MessageEditor editor(message);
   protocol::FieldTableBuilder headers;
-  headers
-      .copy_unless(editor.header_table(),
-                   [](std::string_view name) { return name.starts_with(kDiscardHeaderPrefix); })
+  headers.copy_unless(editor.header_table(), is_discard_header)
       .string(kDiscardReasonHeader, config::kDiscardReasonNames[index_of(label.reason)])
       .timestamp(kDiscardTimeHeader, static_cast<std::uint64_t>(wall_ms / 1000))
       .string(kDiscardExchangeHeader, message.exchange())

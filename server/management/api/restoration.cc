@@ -21,7 +21,7 @@ queue::MessageRef as_before_discard(const queue::Message& kept) {
   queue::MessageEditor properties(kept);
   protocol::FieldTableBuilder headers;
   for (const auto& [name, value] : properties.header_table()) {
-    if (!name.starts_with(kDiscardHeaderPrefix)) headers.value(name, value);
+    if (!is_discard_header(name)) headers.value(name, value);
   }
   properties.headers = protocol::FieldTable(headers.bytes());
   if (properties.headers->empty()) properties.headers.reset();

@@ -33,6 +33,8 @@ constexpr auto kObjectPaths =
                                      "bindings/:vhost",
                                      "consumers/:vhost",
                                      "retained/:vhost",
+                                     "discarded/:vhost",
+                                     "find/:vhost",
                                      "attention/:vhost"});
 
 bool matches_pattern(const std::vector<std::string>& segments,

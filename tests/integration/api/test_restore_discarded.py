@@ -68,7 +68,7 @@ def test_a_purged_backlog_comes_back_unchanged_and_survives_a_crash(api, client)
     for number in range(600):
         client.publish("events", f"job.{number}", b"x" * 6000, delivery_mode=2)
     client.publish("events", "job.urgent", b"!", delivery_mode=2, priority=4, expiration="3600000", user_id="guest",
-                   headers={"tenant": "a"})
+                   headers={"tenant": "a", "x-discard-after": "May"})
     client.await_ready("jobs", 601)
     before = contents(api, "jobs")
     purge(client, "jobs", 601)
@@ -188,3 +188,8 @@ def test_a_queue_that_only_has_the_name_is_not_restored(start_daemon):
     api("PUT", KEPT, {"durable": True})
     assert "does not keep discarded messages" in ctl(api, "restore_discarded", code=69)
     assert api.send("POST", KEPT + "/redrive", {"route": True})[0] == 400
+
+
+def test_a_missing_vhost_is_named(api):
+    for words in (["list_discarded"], ["find", "a = 1"]):
+        assert "No vhost 'missing'" in ctl(api, "-p", "missing", *words, code=69)
