@@ -1,5 +1,6 @@
 #include "server/core/queues/queue_drains.h"
 
+#include <algorithm>
 #include <cstddef>
 
 #include "server/core/durability/turn_journal.h"
@@ -31,8 +32,11 @@ bool QueueDrains::start(QueueHost& host, DiscardReason reason, const std::string
     host.core().drop_unsettled(effects.get());
     execute_for(user, host, *effects);
   }
-  // A short queue is empty before any other request is handled.
-  if (advance(drain, host)) {
+  if (const auto running = std::ranges::find(drains_, host.id(), &Drain::queue);
+      running != drains_.end()) {
+    running->successors.push_back(std::move(drain));
+  } else if (advance(drain, host)) {
+    // A short queue is empty before any other request is handled.
     finish(drain, &host);
   } else {
     drains_.push_back(std::move(drain));
@@ -89,6 +93,11 @@ void QueueDrains::proceed() {
     QueueHost* host = queues_of(loop_).find(drain.queue);
     if (host == nullptr || advance(drain, *host)) {
       finish(drain, host);
+      if (!drain.successors.empty()) {
+        drains_.splice(drains_.end(), drain.successors, drain.successors.begin());
+        drains_.back().successors = std::move(drain.successors);
+        has_work_ = true;
+      }
       drains_.pop_front();
     } else {
       drains_.splice(drains_.end(), drains_, drains_.begin());

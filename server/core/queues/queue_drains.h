@@ -53,6 +53,8 @@ class QueueDrains {
     std::string user;
     Then then;
     int rounds_left = 0;  // for the messages that arrive during a deletion
+    // Later drains of the same queue. They wait, so that each counts and labels its own messages.
+    std::list<Drain> successors = {};
   };
 
   // Returns true if the drain is complete.
