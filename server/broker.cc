@@ -15,6 +15,7 @@
 #include "server/core/clients/loop_connections.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/control/control.h"
+#include "server/core/control/discarded_queues.h"
 #include "server/core/control/event_exchange.h"
 #include "server/core/control/file_origins.h"
 #include "server/core/control/key_queues.h"
@@ -176,6 +177,7 @@ config::StoredDefinitions Broker::load_database() {
   if (const auto& events = configuration_.settings.event_exchange; events.enabled)
     control().event_vhost = events.vhost;
   control().stores_non_durable = in_cluster();
+  forget_unused_discarded_queues(control(), configuration_.definitions, store_->store(), &stored);
   load_definitions(control(), stored, non_durable, *database_);
   restore_key_queues(control(), store_->store());
   registry_ = std::make_unique<Registry>(control(), stored,

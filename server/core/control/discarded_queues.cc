@@ -1,8 +1,10 @@
 #include "server/core/control/discarded_queues.h"
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/queues.h"
@@ -62,6 +64,25 @@ void review_discarded_queue(Control& control, Vhost& vhost) {
             "its messages elsewhere and delete it",
             vhost.name, name);
   }
+}
+
+void forget_unused_discarded_queues(Control& control, const config::Definitions& file,
+                                    queue::store::Store& store, config::StoredDefinitions* stored) {
+  std::set<std::string> removed;
+  for (const auto& [vhost, origin] : stored->vhosts) {
+    if (origin == config::Origin::kConfiguration) removed.insert(vhost.name);
+  }
+  for (const config::VhostDefinition& vhost : file.vhosts) removed.erase(vhost.name);
+  if (removed.empty()) return;
+  const auto with_messages = store.unclaimed();
+  std::erase_if(stored->queues, [&](const config::StoredQueue& it) {
+    if (it.definition.name != kStoredDiscardedQueue || !removed.contains(it.definition.vhost) ||
+        with_messages.contains(it.store_id))
+      return false;
+    control.turn.record_always(
+        config::removal(config::put_queue(it.definition, it.store_id, it.origin, it.flags)));
+    return true;
+  });
 }
 
 bool load_discarded_queue(Control& control, Vhost& vhost, const config::StoredQueue& stored) {

@@ -2,6 +2,7 @@
 
 #include <string_view>
 
+#include "queue/store/store.h"
 #include "server/core/control/control.h"
 
 // The definition of each vhost's queue leveret.discarded; see queues/discarded_format.h. Control
@@ -14,6 +15,10 @@ inline constexpr std::string_view kStoredDiscardedQueue = "amq.deduplication-amq
 
 // Creates the queue if keeping is on and the name is free. If keeping is off, deletes an empty one.
 void review_discarded_queue(Control& control, Vhost& vhost);
+// Forgets the empty queue of each vhost that has left the `file`, so that it does not keep the
+// vhost alive. A vhost that stays gets a new one. Call it before load_definitions().
+void forget_unused_discarded_queues(Control& control, const config::Definitions& file,
+                                    queue::store::Store& store, config::StoredDefinitions* stored);
 // Returns false if that is another queue.
 bool load_discarded_queue(Control& control, Vhost& vhost, const config::StoredQueue& stored);
 // The refusal of everything but an administrator's request to read, purge or delete the queue.
