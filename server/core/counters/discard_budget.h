@@ -32,6 +32,8 @@ struct DiscardBudget {
 
   // Messages arrive faster than they are paged out or evicted.
   std::atomic<bool> is_behind = false;
+  // Unacked messages, which cannot be evicted, exceed discarded.max_bytes.
+  std::atomic<bool> is_full = false;
 };
 
 }  // namespace leveret::server

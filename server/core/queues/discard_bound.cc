@@ -47,11 +47,19 @@ void DiscardBound::on_tick() {
 
 void DiscardBound::recount() {
   bytes_ = 0;
-  std::erase_if(queues_, [this](const QueueId& id) {
+  bool has_ready = false;
+  std::erase_if(queues_, [&](const QueueId& id) {
     QueueHost* host = queues_of(loop_).find(id);
-    if (host != nullptr) bytes_ += host->core().stored_bytes();
-    return host == nullptr;
+    if (host == nullptr) return true;
+    bytes_ += host->core().stored_bytes();
+    for (const MessageSeq seq : host->core().held_seqs()) {
+      if (const auto held = host->core().look_at_held(seq))
+        bytes_ += queue::stored_bytes_of(*held->entry.message);
+    }
+    has_ready |= host->counts().ready > 0;
+    return false;
   });
+  budget_.is_full = bytes_ > max_bytes_ && !has_ready;
   // One percent more is evicted, so that the next message does not cause another recount.
   if (bytes_ > max_bytes_) excess_ = std::max(excess_, bytes_ - max_bytes_ + max_bytes_ / 100);
 }
@@ -60,7 +68,8 @@ void DiscardBound::proceed() {
   loop_.assert_home();
   constexpr std::uint64_t kOvershootMax = std::uint64_t{8} << 20;
   const auto exceeds = [this](std::uint64_t slack) {
-    return max_bytes_ > 0 && bytes_ > max_bytes_ + slack;
+    // A full queue waits for acks, which the next tick notices.
+    return max_bytes_ > 0 && !budget_.is_full && bytes_ > max_bytes_ + slack;
   };
   is_due_ = false;
   if (excess_ == 0 && exceeds(0)) recount();

@@ -75,7 +75,7 @@ bool DiscardKeeper::has_room(const VhostView* vhost, std::uint64_t bytes) const 
   loop_.assert_home();
   const CommitPoint& commit_point = journal_of(loop_).commit_point();
   return vhost != nullptr && vhost->routes->tables().discarded_queue && bytes < max_bytes_ &&
-         paging_of(loop_).has_spare_room(bytes) &&
+         !budget_.is_full && paging_of(loop_).has_spare_room(bytes) &&
          std::cmp_less(bytes, budget_.disk_allowance.load()) && !commit_point.full() &&
          commit_point.has_room(bytes);
 }

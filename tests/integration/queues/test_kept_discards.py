@@ -191,6 +191,33 @@ def test_the_bounds_hold_for_all_vhosts_and_the_oldest_go_first(api, channel, op
     api("DELETE", "vhosts/v")
 
 
+def test_unacked_messages_count_towards_the_bound(api, channel, open_channel):
+    def next_is_kept():
+        before = counted(api, "kept")
+        send(channel, "", "nowhere", "next")
+        return counted(api, "kept") > before
+
+    reader = open_channel()
+    reader.consume(KEPT)
+    send(channel, "", "nowhere", *numbered(3))
+    last = reader.deliveries(3)[-1]
+    reload(api, {"max_bytes": 25_000})
+    eventually(lambda: not next_is_kept())
+    reader.send("basic.ack", delivery_tag=last.delivery_tag, multiple=True)
+    eventually(next_is_kept)
+
+
+def test_of_concurrent_purges_the_first_counts_all_messages(api, channel, open_channel):
+    reload(api, paging_budget="128MiB")
+    send(channel, "", channel.queue("q", durable=True), *numbered(900))
+    purgers = [open_channel() for _ in range(3)]
+    for purger in purgers:
+        purger.send("queue.purge", queue="q")
+    assert sorted(it.wait("queue.purge-ok").message_count for it in purgers) == [0, 0, 900]
+    send(channel, "", "q", "next")
+    assert channel.get_soon("q").body == b"next"
+
+
 def test_during_an_alarm_a_purge_keeps_nothing_and_that_is_counted(api, channel):
     send(channel, "", "nowhere", "earlier")
     send(channel, "", channel.queue("q", durable=True), "a", "b")
@@ -263,3 +290,21 @@ def test_a_users_queue_is_not_adopted_and_turning_off_opens_nothing(api, channel
     channel = open_channel()
     send(channel, "", "nowhere", "lost")
     assert channel.bodies(KEPT) == ["secret"]
+
+
+def test_an_empty_queue_does_not_keep_a_vhost_that_has_left_the_file(api, open_channel):
+    names = ["/", "empty", "kept", "used"]
+    api.daemon.reload(configuration(vhosts=[{"name": it} for it in names]), "configuration reloaded")
+    api.add_user("root", "administrator")
+    for name in ("kept", "used"):
+        api("PUT", f"permissions/{name}/root", {"configure": ".*", "read": ".*", "write": ".*"})
+    login = {"user": "root", "password": "s3cret"}
+    send(open_channel(vhost="kept", **login), "", "nowhere", "kept")
+    open_channel(vhost="used", **login).queue("q", durable=True)
+    api.daemon.write_config(configuration(vhosts=[{"name": "/"}]))
+    api.kill_and_start()
+    assert sorted(it["name"] for it in api("GET", "vhosts")) == ["/", "kept", "used"]
+    send(open_channel(vhost="used", **login), "", "nowhere", "used")
+    api.kill_and_start()
+    for name in ("kept", "used"):
+        assert open_channel(vhost=name, **login).bodies(KEPT) == [name]
