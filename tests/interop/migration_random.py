@@ -289,7 +289,6 @@ class Scenario:
                 if application.reader_side is self.new:
                     application.read()
             time.sleep(0.02 if schedule else STEP_S)
-        assert self.command.returncode == 0 and self.has_said("safe to switch it off"), self.command.returncode
 
     def verify(self):
         for application in sorted(self.applications, key=lambda it: it.kind != "expires"):
@@ -297,6 +296,8 @@ class Scenario:
             application.take_the_rest()
         lost = {f"{it.name} ({it.style})": it.missing() for it in self.applications if it.missing()}
         assert not lost, f"lost: {lost}"
+        code = self.command.returncode
+        assert code == 0 and self.has_said("safe to switch it off"), f"nothing is lost, but the exit code is {code}"
         in_old, in_new = ({it["routing_key"] for it in api("GET", f"queues/{self.vhost}/unused/bindings")}
                           for api in (self.old_api, self.new_api))
         assert in_old == in_new, f"the bindings differ: {in_old} and {in_new}"

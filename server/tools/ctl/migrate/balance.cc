@@ -26,6 +26,9 @@ void Balance::observe(const std::optional<QueueReading>& queue,
     last_forwarded = *forwarded;
     was_interrupted |= has_restarted;
   }
+  // A restart keeps the stored messages, but not the counts of those that had left before it.
+  if (has_restarted)
+    before_restart = is_same_queue && now.store_id != 0 ? before_restart + queued : 0;
   const auto take = [this](std::int64_t most, std::int64_t* into) {
     const std::int64_t count = std::clamp<std::int64_t>(most, 0, queued);
     queued -= count;
@@ -37,11 +40,13 @@ void Balance::observe(const std::optional<QueueReading>& queue,
   const std::int64_t gone = seen.dropped + take(now.dropped - seen.dropped,
                                                 now.has_stricter_limits ? &missing : &dropped);
   take(now.purged - seen.purged, &missing);
-  // A restart keeps the stored messages, but not the counts of those that had left before it.
-  const bool has_lost_counts = has_restarted && is_same_queue && now.store_id != 0;
-  take(queued - now.held, has_lost_counts ? &consumed : &missing);
+  before_restart -= take(std::min(queued - now.held, before_restart), &consumed);
+  take(queued - now.held, &missing);
   seen = now;
-  if (!forwarded) return;
+  if (!forwarded) {
+    before_restart = 0;
+    return;
+  }
   // A message can leave the queue before its shovel has counted it.
   seen.consumed = used;
   seen.dropped = gone;

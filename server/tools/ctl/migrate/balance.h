@@ -36,6 +36,9 @@ struct Balance {
   std::int64_t next_offset = 0;  // of an old stream: the first that has not been copied
   std::int64_t expected = 0;     // `moved` after the known backlog has arrived
   std::int64_t last_forwarded = 0;
+  // At most this many have left the queue unseen before a restart. Arrivals that the shovel has yet
+  // to count can hide their absence, so it may show only in a later reading.
+  std::int64_t before_restart = 0;
   QueueReading seen;  // the part of each counter that is accounted for
   // A shovel has lost a connection since the last reconcile(), which can cause duplicates.
   bool was_interrupted = false;

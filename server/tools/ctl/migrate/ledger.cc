@@ -20,6 +20,7 @@ void visit_stored_fields(Balance& balance, const auto& visit) {
   visit("next_offset", balance.next_offset);
   visit("expected", balance.expected);
   visit("last_forwarded", balance.last_forwarded);
+  visit("before_restart", balance.before_restart);
   visit("store_id", balance.seen.store_id);
   visit("epoch", balance.seen.epoch);
   visit("seen_consumed", balance.seen.consumed);

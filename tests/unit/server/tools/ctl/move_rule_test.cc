@@ -63,6 +63,18 @@ Balance partly_moved_balance(std::int64_t store_id = 1) {
   return balance;
 }
 
+TEST(MigrationBalance, ArrivalsAfterARestartDoNotTurnConsumedMessagesIntoMissingOnes) {
+  Balance balance;
+  balance.observe(QueueReading{.store_id = 1, .epoch = 1, .held = 4}, 4);
+  // Those four are consumed before the crash. Four more arrive before the shovel counts them.
+  balance.observe(QueueReading{.store_id = 1, .epoch = 2, .held = 4}, 0);
+  balance.observe(QueueReading{.store_id = 1, .epoch = 2, .held = 4}, 4);
+  EXPECT_EQ(balance.consumed, 4);
+  EXPECT_EQ(balance.missing, 0);
+  balance.observe(QueueReading{.store_id = 1, .epoch = 2, .held = 3}, 4);
+  EXPECT_EQ(balance.missing, 1);
+}
+
 TEST(MigrationBalance, OtherMessagesHideNeitherAPurgeNorADeletionNorALowerLimit) {
   for (const std::optional<QueueReading>& reading : std::vector<std::optional<QueueReading>>{
            std::nullopt, QueueReading{.store_id = 2, .epoch = 2, .held = 50},
