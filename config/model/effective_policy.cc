@@ -184,8 +184,14 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
   }
   if (key == kDeliveryRateKey)
     return strictest(key, claims, read_delivery_rate, &settings->delivery_rate);
-  if (key == kGroupConcurrencyKey)
+  if (key == kGroupConcurrencyKey) {
+    // An operator policy is a cap. It must not raise the default, on which the order per key rests.
+    if (!claims.argument && !claims.policy) {
+      settings->group_concurrency = 1;
+      return Source::kOperatorPolicy;
+    }
     return strictest(key, claims, std::mem_fn(&FieldValue::integer), &settings->group_concurrency);
+  }
   if (key == kOverflow) {
     const bool quorum = settings->type == QueueType::kQuorum;
     const Source source =

@@ -241,6 +241,9 @@ std::string QueueDiagnosis::describe_state(const std::vector<ConsumerRow>& consu
   if (settings_.retry_backoff == config::RetryBackoff::kExponential &&
       !config::retry_waits_can_grow(settings_))
     text += " " + format_text("why.backoff_unused");
+  if (settings_.retry_backoff == config::RetryBackoff::kExponential && !settings_.retry_type &&
+      settings_.type == config::QueueType::kClassic)
+    text += " " + format_text("why.classic_retries");
   if (settings_.group_by && selection_.ungrouped > 0) {
     const std::string& field = *settings_.group_by;
     text += " " + format_text("why.ungrouped", {{"n", selection_.ungrouped}, {"field", field}});
@@ -319,9 +322,12 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
         "why.shrinks",
         {{"n", depth_.ready},
          {"time", duration_text(std::llround(static_cast<double>(depth_.ready) * 1000 / -rate))}});
+  const bool waits_for_consumers = !consumers.empty() && !queue_.state.could_deliver &&
+                                   depth_.unacked > 0 && depth_.ready > selection_.delayed;
+  const std::string cause = waits_for_consumers ? " " + describe_consumers(consumers) : "";
   if (in_ == 0 && change_ == 0)
-    return format_text(queue_.state.messages() == 0 ? "why.idle" : "why.rests", values);
-  return describe_flow(change_ * 2 > in_ ? "why.filling" : "why.steady");
+    return format_text(queue_.state.messages() == 0 ? "why.idle" : "why.rests", values) + cause;
+  return describe_flow(change_ * 2 > in_ ? "why.filling" : "why.steady") + cause;
 }
 
 std::optional<std::int64_t> ack_time_ms(const ConsumerRow& consumer, const History& history) {

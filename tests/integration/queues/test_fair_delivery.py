@@ -93,6 +93,31 @@ def test_a_policy_changes_the_limit_of_a_running_queue_and_the_groups_are_listed
     assert watcher.send("GET", "queues/%2F/q/groups")[0] == 401
 
 
+def test_an_operator_policy_caps_the_concurrency_and_never_raises_it(api, connect):
+    api("PUT", "operator-policies/%2F/cap", {"pattern": "^q$", "definition": {"group-concurrency": 2}})
+    channel = connect(api.daemon.address).channel()
+    channel.queue("q", durable=True, arguments=GROUPED)
+    send(channel, "a1", "a2", "a3")
+    channel.consume("q")
+    assert receive(channel, 1) == ["a1"]
+    wait_reason(api, "limit of 1 unacked message")
+    set_policy(api, {"group-concurrency": 3})
+    assert receive(channel, 1) == ["a2"]
+    wait_reason(api, "limit of 2 unacked messages")
+
+
+def test_why_names_a_full_prefetch_and_a_retry_policy_that_misses_classic_queues(api, connect):
+    set_policy(api, {"delayed-retry-type": "all", "delayed-retry-min": 10, "delayed-retry-max": 99,
+                     "delayed-retry-backoff": "exponential"})
+    channel = connect(api.daemon.address).channel()
+    channel.queue("q", durable=True)
+    send(channel, "a1", "a2")
+    channel.call("basic.qos", prefetch_count=1)
+    channel.consume("q")
+    wait_reason(api, "1 unacked message (prefetch 1)")
+    wait_reason(api, "apply-to: classic_queues")
+
+
 def test_a_rate_holds_for_every_way_to_take_a_message_until_its_policy_changes(api, connect):
     set_policy(api, {"delivery-rate": ONCE_IN_HOURS, "group-concurrency": 1})
     with contextlib.closing(stomp_wire.Client(api.daemon)) as stomp:
