@@ -46,7 +46,8 @@ ShovelSource::ShovelSource(const LinkContext& context, SavedPosition& saved,
       configured_start_(configured_stream_start(settings_)),
       position_(saved.get()) {
   if (position_.source != source_identity(settings_)) position_ = {};
-  if (position_.kind == Kind::kOffset && position_.delete_after == settings_.delete_after)
+  const bool has_count = position_.kind == Kind::kOffset || position_.remaining > 0;
+  if (has_count && position_.delete_after == settings_.delete_after)
     progress_.remaining = position_.remaining;
 }
 
@@ -219,8 +220,9 @@ bool ShovelSource::redelivers_for_free() const {
 }
 
 void ShovelSource::save() {
-  if (position_.kind == Kind::kUnknown) return saved_.save({});
-  const bool counts = position_.kind == Kind::kOffset;
+  // The length of a queue is counted again at each start, but a fixed number is not.
+  const bool counts = position_.kind == Kind::kOffset || settings_.delete_after > 0;
+  if (position_.kind == Kind::kUnknown && !counts) return saved_.save({});
   position_.source = source_identity(settings_);
   position_.delete_after = settings_.delete_after;
   position_.remaining = counts ? progress_.remaining.load() : settings_.delete_after;

@@ -283,3 +283,16 @@ def test_a_stopped_shovel_stays_stopped_until_it_is_restarted_or_changed(api):
         start()
         api.kill_and_start()
         await_state(api, "running")
+
+
+def test_a_restarted_shovel_moves_only_the_rest_of_its_number(api, client):
+    fill(client, client.queue("a", durable=True), range(3))
+    put_shovel(api, src_queue="a", dest_queue="b", src_delete_after=5)
+    await_state(api, "running")
+    eventually(lambda: status(api)["forwarded"] == 3)
+    api("POST", "shovels/vhost/%2F/s/stop")
+    await_state(api, "stopped")
+    fill(client, "a", range(3, 9))
+    api("DELETE", "shovels/vhost/%2F/s/restart")
+    eventually(lambda: api("GET", "shovels") == [])
+    assert client.ready("b") == 5
