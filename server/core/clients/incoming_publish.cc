@@ -1,5 +1,7 @@
 #include "server/core/clients/incoming_publish.h"
 
+#include <algorithm>
+
 #include "config/model/refusals.h"
 #include "exchange/extra_keys.h"
 #include "exchange/types/delayed.h"
@@ -66,8 +68,7 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
 ErrorResult IncomingPublish::check_changed(std::string_view reply_address,
                                            queue::Message::Parts* parts) {
   const bool stamps = !has_fixed_queue() && connection_.settings().stamps.any();
-  waits_for_room_ = should_wait_for_room();
-  repeatable_ = !has_fixed_queue() && !stamps && !waits_for_room_;
+  repeatable_ = !has_fixed_queue() && !stamps;
   if (stamps) {
     Loop& loop = connection_.loop();
     stamped_properties_ = stamp_properties(parts->properties, connection_.settings().stamps,
@@ -85,13 +86,21 @@ ErrorResult IncomingPublish::check_changed(std::string_view reply_address,
     extra_keys_.clear();
     require_all_ = false;
   }
+  waits_for_room_ = should_wait_for_room();
+  if (waits_for_room_) repeatable_ = false;
   return std::nullopt;
 }
 
 bool IncomingPublish::should_wait_for_room() const {
   if (terms_.waits_for_room == WaitsForRoom::kNever) return false;
-  if (terms_.waits_for_room == WaitsForRoom::kAlways || exchange_.empty()) return true;
-  const auto* found = connection_.client().vhost()->routes->tables().find_exchange(exchange_);
+  if (terms_.waits_for_room == WaitsForRoom::kAlways) return true;
+  const exchange::RouteSnapshot& routes = *connection_.client().vhost()->routes;
+  if (exchange_.empty()) {
+    return std::any_of(extra_keys_.begin(), extra_keys_.end(), [&](const std::string& key) {
+      return key != routing_key_ && routes.find_queue(key).has_value();
+    });
+  }
+  const auto* found = routes.tables().find_exchange(exchange_);
   return found != nullptr && (found->queue_bindings != 1 || found->exchange_bindings > 0 ||
                               !found->alternate.view().empty());
 }

@@ -80,10 +80,11 @@ void LinkEnd::continue_connect() {
 void LinkEnd::log_in(ClientStream stream) {
   const Url& to = uri();
   AmqpClient::Greeting greeting{config::vhost_of(to), context_.connection_name};
-  // See WaitsForRoom. The default exchange with a fixed key is a single queue.
-  if (is_destination_ && !end_.queue && !(end_.exchange == "" && end_.key)) {
+  // See WaitsForRoom. The default exchange counts as one exchange only with a fixed key.
+  if (is_destination_ && context_.fixed_queue.empty()) {
     greeting.capabilities.push_back("leveret.wait_for_room");
-    if (end_.exchange) greeting.capabilities.push_back("leveret.one_exchange");
+    if (end_.queue || (end_.exchange && (!end_.exchange->empty() || end_.key)))
+      greeting.capabilities.push_back("leveret.one_exchange");
   }
   if (!to.host.empty()) {
     greeting.heartbeat_s =

@@ -84,3 +84,18 @@ def test_oversized_messages_are_passed_and_arrive_when_the_limit_is_raised(start
         # The lost connection may have repeated the last small message.
         if (body := channel.get_soon("q", timeout=60).body) != b"4":
             sizes.remove(len(body))
+
+
+def test_a_full_destination_queue_gives_a_cc_queue_no_duplicates(start_daemon):
+    daemon = start_daemon(QUICK_HASHES)
+    up, down = Site(daemon, "k"), Site(daemon, "k", arguments=FULL_AT_THREE)
+    down.channel.queue("audit")
+    up.publish(range(6), headers={"CC": ["audit"]})
+    down.api("PUT", "parameters/shovel/@/s", definition(
+        src_uri=up.uri(), src_queue="q", dest_uri=down.uri(), dest_queue="q"))
+    assert down.take(6, "audit") == list(range(6))
+    assert down.take(6) == list(range(6))
+    assert down.channel.ready("audit") == 0
+    # Keys that name no other queue leave the backlog at the source.
+    up.publish(range(6), headers={"CC": ["q", "missing"]})
+    eventually(lambda: "basic.nack" in down.api("GET", "shovels/@")[0].get("reason", ""))
