@@ -94,7 +94,10 @@ void CatchUp::begin() {
         .info("comparing files with {}, and fetching those that differ", fetch_->source());
   }
   replica_.set_paused(true);
-  fetch_->begin(lacked_space_ || replica_.is_full() ? kInAdvance : kEachBlock);
+  // The node counts as full until the fetch ends. Otherwise the leader would send its log, which a
+  // paused replica cannot compact, into the space that is freed for the new files.
+  if (replica_.is_full() || replica_.is_incomplete()) lacked_space_ = true;
+  fetch_->begin(lacked_space_ ? kInAdvance : kEachBlock);
 }
 
 void CatchUp::make_room() {

@@ -42,8 +42,8 @@ class CatchUp {
   void give_up_repair() { end_repair(/*repaired=*/false); }
 
   bool is_active() const { return fetch_.has_value(); }
-  // True if a snapshot is needed, and does not fit on the disk.
-  bool lacks_space() const { return lacked_space_ && (!fetch_ || fetch_->bytes_fetched() == 0); }
+  // True from a shortage of disk space until the snapshot is installed or no longer needed.
+  bool lacks_space() const { return lacked_space_; }
   // The log index of the snapshot that is being fetched. Empty until a source has listed its files.
   std::optional<std::uint64_t> snapshot_index() const;
 
