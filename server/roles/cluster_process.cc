@@ -99,6 +99,7 @@ void ClusterProcess::run() {
   int exit_code = 1;
   try {
     exit_code = run_broker(disk);
+    has_broker_stopped_ = true;
     await_successor();
   } catch (const std::exception& error) {
     spdlog::critical("{}", error.what());
@@ -215,6 +216,11 @@ void ClusterProcess::on_deposed(const std::string& why) {
   log_of(LogArea::kCluster)
       .log(lifecycle_.exits() ? spdlog::level::info : spdlog::level::warn,
            "this node does not lead any more: {}", why);
+  if (broker_ != nullptr && !has_broker_stopped_) {
+    log_of(LogArea::kCluster)
+        .warn(
+            "the leadership ended without a complete handover, so transient messages may be lost");
+  }
   on_ports_loop([this] { end_after(kGraceMs); });
 }
 
@@ -265,7 +271,10 @@ void ClusterProcess::shut_down(int signal) {
   sockets_.stop();
   if (begin_handover("")) return;
   // A broker that is starting stops in begin_serving(). In the later phases the end is under way.
-  if (lifecycle_.phase() == NodeLifecycle::Phase::kFollowing) end_after(0);
+  if (lifecycle_.phase() != NodeLifecycle::Phase::kFollowing) return;
+  lifecycle_.begin_ending();
+  const auto ready = [this] { on_ports_loop([this] { end_after(0); }); };
+  loops_.env().post([this, ready] { node_.prepare_stop(ready); });
 }
 
 void ClusterProcess::end_after(MonotonicMs delay_ms) {

@@ -97,6 +97,7 @@ class ClusterProcess {
   std::optional<Broker> own_broker_;
   std::atomic<Broker*> broker_{
       nullptr};  // shows `own_broker_` to other threads once it has started
+  std::atomic<bool> has_broker_stopped_{false};
 
   // Only the replica's thread uses these.
   Watchdog watchdog_;

@@ -1,5 +1,6 @@
 #include "server/ha/cluster/node.h"
 
+#include <algorithm>
 #include <fmt/format.h>
 
 #include "server/ha/cluster/founding.h"
@@ -105,6 +106,7 @@ void Node::tick() {
     sync_mark_at_ = context_.now() + kSyncMarkEveryMs;
     context_.replica.log().sync_durable_mark();
   }
+  if (ready_to_stop_) tick_before_stop();
   if (is_suspended_) return;
   guard_space();
   if (context_.consensus) context_.consensus->tick();
@@ -341,6 +343,26 @@ void Node::set_serving(bool serving) {
 
 void Node::hand_over(const std::string& name, const std::string& why) {
   if (leadership_) leadership_->hand_over(name, why);
+}
+
+void Node::prepare_stop(std::function<void()> ready) {
+  is_stopping_ = true;
+  ready_to_stop_ = std::move(ready);
+  if (!is_suspended_) exchange_.send();
+}
+
+void Node::tick_before_stop() {
+  // When all nodes are stopped together, the leader may get its signal a little later.
+  constexpr MonotonicMs kSignalSpreadMs = 100;
+  constexpr MonotonicMs kPatienceMs = 5000;
+  stop_waited_ms_ += kTickMs;
+  const Peer* leader = context_.leader_peer();
+  if (leader != nullptr && !leader->status.is_leaving) {
+    const MonotonicMs patience_ms =
+        std::max(kPatienceMs, 2 * context_.settings.election_timeout_ms);
+    if (stop_waited_ms_ < (leader->status.is_serving ? kSignalSpreadMs : patience_ms)) return;
+  }
+  std::exchange(ready_to_stop_, nullptr)();
 }
 
 void Node::stop(std::function<void()> done) {

@@ -59,6 +59,10 @@ class Node {
   void set_digests(std::vector<Digest> digests) { exchange_.set_digests(std::move(digests)); }
   // See Leadership::hand_over(). Does nothing if this node has not been elected.
   void hand_over(const std::string& name, const std::string& why);
+  // Tells the other nodes that this follower is about to stop, and calls ready() from a later
+  // tick(). A leader that stops at the same time still needs a majority to store its transient
+  // messages, so ready() waits for that leader, for a limited time.
+  void prepare_stop(std::function<void()> ready);
   // Ends this node's part in the consensus. done() runs when the files hold every entry that the
   // node knows to be committed.
   void stop(std::function<void()> done);
@@ -101,6 +105,7 @@ class Node {
   void log_changes();
   void begin_leadership();
   void tick_as_leader();
+  void tick_before_stop();
 
   const Events events_;
   NodeContext context_;
@@ -114,6 +119,9 @@ class Node {
   // nothing and ignores ticks meanwhile.
   bool is_suspended_ = false;
   bool is_stopping_ = false;
+  std::function<void()> ready_to_stop_;
+  // Counted in ticks, because a paused process has not read the leader's messages yet.
+  MonotonicMs stop_waited_ms_ = 0;
   // A new leader checks its files before it starts a broker. These are the terms for which that
   // check was last requested and last completed.
   std::uint64_t checking_term_ = 0;

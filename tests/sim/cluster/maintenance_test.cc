@@ -15,8 +15,8 @@ namespace {
 struct MaintainedCluster : IdleCluster {
   static constexpr std::uint64_t kDataBytes = 240'000;
 
-  explicit MaintainedCluster(std::uint64_t seed = 1)
-      : IdleCluster(seed, {4096, 4096, 8192, 16384, 0}) {
+  explicit MaintainedCluster(std::uint64_t seed = 1, std::uint64_t kept_log_bytes = 0)
+      : IdleCluster(seed, {4096, 4096, 8192, 16384, kept_log_bytes}) {
     for (Machine& machine : machines) {
       if (&machine != first) (second == nullptr ? second : third) = &machine;
     }
@@ -141,6 +141,46 @@ TEST_F(Maintenance, AFullFollowerKeepsItsFilesAndReturnsWhenTheDataHasShrunk) {
   }
   nodes.replace_data('b', 64'000);
   EXPECT_TRUE(nodes.catches_up(small));
+}
+
+TEST_F(Maintenance, TheLeadersLogDoesNotTakeTheSpaceThatAFullFollowerFreesForAFetch) {
+  for (std::uint64_t seed = 1; seed <= 2; ++seed) {
+    SCOPED_TRACE(seed);
+    MaintainedCluster nodes(seed, /*kept_log_bytes=*/1U << 30);
+    Machine& small = *nodes.third;
+    small.disk->set_capacity(2 * MaintainedCluster::kDataBytes);
+    nodes.replace_data('a', 4 * MaintainedCluster::kDataBytes);
+    MaintainedCluster::stop(small);
+    nodes.replace_data('b');
+    MaintainedCluster::start(small);
+    if (seed % 2 == 0) {
+      ASSERT_TRUE(nodes.run_until(10'000, [&] { return !small.disk->durable("state-0a"); }));
+      MaintainedCluster::start(small);
+    }
+    EXPECT_TRUE(nodes.catches_up(small));
+  }
+}
+
+TEST_F(Maintenance, StoppingFollowersWaitOnlyForALeaderThatStopsToo) {
+  enum class Leader : std::uint8_t { kServes, kStops, kHangs };
+  for (const Leader leader : {Leader::kServes, Leader::kStops, Leader::kHangs}) {
+    MaintainedCluster nodes;
+    nodes.first->node()->set_serving(true);
+    nodes.run_for(100);
+    int ready = 0;
+    for (Machine* follower : {nodes.second, nodes.third})
+      follower->node()->prepare_stop([&ready] { ++ready; });
+    nodes.run_for(30);
+    if (leader != Leader::kServes) {
+      nodes.first->node()->set_serving(false);
+      nodes.append("state-1", 0, 40'000, 'a');
+      EXPECT_EQ(ready, 0);
+      EXPECT_TRUE(MaintainedCluster::data_of(*nodes.second).contains("state-1"));
+    }
+    if (leader == Leader::kStops) nodes.first->node()->stop([] {});
+    nodes.run_for(leader == Leader::kHangs ? 5000 : 100);
+    EXPECT_EQ(ready, 2);
+  }
 }
 
 TEST_F(Maintenance, AFollowerWithAnAlarmBlocksOnlyWhenItIsNeededAndDoesNotLead) {
