@@ -37,7 +37,7 @@ struct MqttSettings {
   std::uint16_t topic_alias_max = 16;
   std::uint16_t keep_alive_max_s = 0;  // 0: each client chooses
   // How long a will waits for a client whose connection a restart or a change of leader has ended.
-  std::uint32_t will_grace_ms = 30'000;
+  std::uint32_t will_grace_ms = 8'000;
   std::uint32_t session_expiry_max_s = 86400;  // UINT32_MAX: no limit
   std::uint32_t packet_max_before_login = 65536;
   std::uint32_t packet_max = 16U << 20;
