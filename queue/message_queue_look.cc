@@ -76,10 +76,10 @@ std::vector<Entry> MessageQueue::still_ready(PageNumber number, MessageSeq after
 void MessageQueue::add_loose_entries(const Page& page, MessageSeq after,
                                      std::vector<Entry>* entries) const {
   if (!selection_) return;
-  const ReadyList::Loose& loose = ready_.loose(page.level);
+  const LooseEntries& loose = ready_.loose(page.level);
   const std::uint64_t last = page.alive.trimmed().last();
-  for (auto at = loose.upper_bound(after.value); at != loose.end() && at->first < last; ++at) {
-    if (!page.alive.contains(at->first)) entries->push_back(at->second);
+  for (auto at = loose.upper_bound(after.value); at != loose.end() && at->seq.value < last; ++at) {
+    if (!page.alive.contains(at->seq.value)) entries->push_back(*at);
   }
   std::ranges::sort(*entries, {}, &Entry::seq);
 }

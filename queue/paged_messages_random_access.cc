@@ -95,8 +95,8 @@ std::uint64_t PagedMessages::unload(PageNumber number) {
   std::uint64_t bytes = 0;
   const auto end = loose.upper_bound(alive.last());
   for (auto at = loose.lower_bound(alive.first()); at != end; ++at, ++count) {
-    if (at->second.page != number) return 0;
-    bytes += at->second.message->footprint();
+    if (at->page != number) return 0;
+    bytes += at->message->footprint();
   }
   if (count != page.count) return 0;
   ready_.take_loose(page.level, alive.first(), alive.last());

@@ -66,8 +66,7 @@ void ReadyList::put_back(Entry entry) {
   Level& level = level_for(*entry.message);
   note_added(entry);
   ++level.count;
-  const std::uint64_t seq = entry.seq.value;
-  level.returned.emplace_hint(level.returned.end(), seq, std::move(entry));
+  level.returned.insert(std::move(entry));
 }
 
 std::size_t ReadyList::highest() {
@@ -78,7 +77,7 @@ std::size_t ReadyList::highest() {
 const Entry* ReadyList::front() {
   if (count_ == 0) return nullptr;
   Level& level = levels_[highest()];
-  if (!level.returned.empty()) return &level.returned.begin()->second;
+  if (!level.returned.empty()) return &*level.returned.begin();
   return level.head.empty() ? nullptr : &level.head.front();
 }
 
@@ -102,9 +101,7 @@ std::optional<Entry> ReadyList::pop_oldest(std::size_t level) {
 
 Entry ReadyList::pop(Level& level) {
   if (!level.returned.empty()) {
-    const auto first = level.returned.begin();
-    Entry entry = std::move(first->second);
-    level.returned.erase(first);
+    Entry entry = *level.returned.take(level.returned.begin()->seq);
     note_removed(level, entry);
     return entry;
   }
@@ -144,7 +141,7 @@ bool ReadyList::front_holds(std::uint64_t count, std::uint64_t bytes) const {
   for (std::size_t index = highest_ + 1; index-- > 0 && !is_decided();) {
     const Level& level = levels_[index];
     for (auto at = level.returned.begin(); at != level.returned.end() && !is_decided(); ++at)
-      pass(at->second);
+      pass(*at);
     for (std::size_t i = 0; i < level.head.size() && !is_decided(); ++i) pass(level.head[i]);
     if (!level.pages.empty()) break;
   }
@@ -165,10 +162,8 @@ std::optional<Entry> ReadyList::take(MessageSeq seq, std::uint8_t priority) {
     if (auto entry = take(seq, kImplicitPriorityDefault)) return entry;
   }
   Level& level = levels_[std::min<std::size_t>(priority, levels_.size() - 1)];
-  if (const auto at = level.returned.find(seq.value); at != level.returned.end()) {
-    Entry entry = std::move(at->second);
-    level.returned.erase(at);
-    note_removed(level, entry);
+  if (auto entry = level.returned.take(seq)) {
+    note_removed(level, *entry);
     return entry;
   }
   const bool in_tail = !level.tail.empty() && level.tail.front().seq <= seq;
@@ -247,7 +242,7 @@ std::optional<MessageSeq> ReadyList::keep_before_pages(std::size_t level_at, std
     }
     return bytes >= wanted;
   };
-  for (const auto& [seq, entry] : level.returned) {
+  for (const Entry& entry : level.returned) {
     if (enough(entry, keep + more)) return last_kept;
   }
   // After a restart all that was not in pages yet can stand before them.
@@ -266,18 +261,16 @@ std::vector<Entry> ReadyList::take_returned(std::size_t level_at, std::uint64_t 
   while (!level.head.empty()) {
     Entry entry = level.head.pop_front();
     drop_gaps(level.head);
-    const std::uint64_t seq = entry.seq.value;
-    level.returned.emplace_hint(level.returned.end(), seq, std::move(entry));
+    level.returned.insert(std::move(entry));
   }
   std::vector<Entry> run;
   std::uint64_t taken = 0;
   while (taken < bytes && !level.returned.empty()) {
-    const auto last = std::prev(level.returned.end());
-    if (last->first <= last_kept.value) break;
-    if (!run.empty() && run.front().seq.value - last->first >= kPageSeqsMax) break;
-    taken += last->second.message->footprint();
-    run.push_back(std::move(last->second));
-    level.returned.erase(last);
+    const MessageSeq last = level.returned.back().seq;
+    if (last <= last_kept) break;
+    if (!run.empty() && run.front().seq.value - last.value >= kPageSeqsMax) break;
+    run.push_back(*level.returned.take(last));
+    taken += run.back().message->footprint();
   }
   std::reverse(run.begin(), run.end());
   return run;
@@ -378,7 +371,7 @@ void ReadyList::copy_between(std::size_t level, MessageSeq after, MessageSeq bef
     return true;
   };
   auto back = from.returned.upper_bound(after.value);
-  while (back != from.returned.end() && copy(back->second)) ++back;
+  while (back != from.returned.end() && copy(*back)) ++back;
   // Loose entries may lie between those of the rings.
   const auto middle = std::ssize(*out);
   limit += static_cast<std::size_t>(middle - begin);
@@ -394,7 +387,8 @@ void ReadyList::copy_between(std::size_t level, MessageSeq after, MessageSeq bef
 const Entry* ReadyList::first_from(std::size_t level, MessageSeq from) const {
   const Level& in = levels_[level];
   const auto loose_entry = in.returned.lower_bound(from.value);
-  const Entry* first = loose_entry == in.returned.end() ? nullptr : &loose_entry->second;
+  const Entry* first = loose_entry == in.returned.end() ? nullptr : &*loose_entry;
+  if (first != nullptr && first->seq == from) return first;
   for (const Ring<Entry>* ring : {&in.head, &in.tail}) {
     for (std::size_t at = place_of(*ring, from); at < ring->size(); ++at) {
       const Entry& entry = (*ring)[at];
@@ -410,8 +404,7 @@ void ReadyList::loosen(std::size_t level) {
   for (Ring<Entry>* ring : {&in.head, &in.tail}) {
     for (std::size_t i = 0; i < ring->size(); ++i) {
       Entry& entry = (*ring)[i];
-      const std::uint64_t seq = entry.seq.value;
-      if (entry.message) in.returned.emplace_hint(in.returned.end(), seq, std::move(entry));
+      if (entry.message) in.returned.insert(std::move(entry));
     }
     ring->clear();
   }
@@ -420,22 +413,18 @@ void ReadyList::loosen(std::size_t level) {
 void ReadyList::add_loose(std::size_t level, std::vector<Entry> entries) {
   if (entries.empty()) return;
   Level& in = levels_[level];
-  const auto behind = in.returned.upper_bound(entries.back().seq.value);
-  for (Entry& entry : entries) {
-    note_added(entry);
-    ++in.count;
-    const std::uint64_t seq = entry.seq.value;
-    in.returned.emplace_hint(behind, seq, std::move(entry));
-  }
+  for (const Entry& entry : entries) note_added(entry);
+  in.count += entries.size();
+  in.returned.insert_sorted(std::move(entries));
 }
 
 std::vector<Entry> ReadyList::take_loose(std::size_t level, std::uint64_t first,
                                          std::uint64_t last) {
-  Loose& entries = levels_[level].returned;
+  LooseEntries& entries = levels_[level].returned;
   std::vector<Entry> run;
-  for (auto at = entries.lower_bound(first); at != entries.end() && at->first <= last;) {
-    run.push_back(std::move(at->second));
-    at = entries.erase(at);
+  for (auto at = entries.lower_bound(first); at != entries.end() && at->seq.value <= last;) {
+    run.push_back(*entries.take(at->seq));
+    at = entries.lower_bound(first);
   }
   return run;
 }

@@ -1,15 +1,13 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "protocol/base/ids.h"
-#include "queue/counted_allocator.h"
 #include "queue/entry.h"
+#include "queue/loose_entries.h"
 #include "queue/page.h"
 #include "queue/ring.h"
 
@@ -59,7 +57,7 @@ class ReadyList {
   template <typename Visit>
   void for_each(Visit&& visit) {
     for (Level& level : levels_) {
-      for (auto& [seq, entry] : level.returned) visit(entry);
+      level.returned.for_each(visit);
       for (Ring<Entry>* ring : {&level.head, &level.tail}) {
         for (std::size_t i = 0; i < ring->size(); ++i) {
           if ((*ring)[i].message) visit((*ring)[i]);
@@ -70,7 +68,7 @@ class ReadyList {
   // All of a level in memory, in order: for_each() within one level.
   template <typename Visit>
   void for_each_in_order(std::size_t level, Visit&& visit) {
-    for (auto& [seq, entry] : levels_[level].returned) visit(entry);
+    levels_[level].returned.for_each(visit);
     for (Ring<Entry>* ring : {&levels_[level].head, &levels_[level].tail}) {
       for (std::size_t i = 0; i < ring->size(); ++i) {
         if ((*ring)[i].message) visit((*ring)[i]);
@@ -122,9 +120,7 @@ class ReadyList {
   // In such a queue, the entries that came back may lie anywhere in their level, even inside the
   // range of a page. They are then called loose. front(), pop_oldest() and take_returned() do not
   // allow for that.
-  using Loose = std::map<std::uint64_t, Entry, std::less<>,
-                         CountedAllocator<std::pair<const std::uint64_t, Entry>>>;
-  const Loose& loose(std::size_t level) const { return levels_[level].returned; }
+  const LooseEntries& loose(std::size_t level) const { return levels_[level].returned; }
   // With those in pages.
   std::uint64_t size(std::size_t level) const { return levels_[level].count; }
   // The first entry of the level in memory whose seq is at least `from`; null: none.
@@ -139,7 +135,7 @@ class ReadyList {
 
  private:
   struct Level {
-    Loose returned;
+    LooseEntries returned;
     Ring<Entry> head;
     std::vector<PageNumber> pages;  // an empty deque would cost every idle queue 600 bytes
     Ring<Entry> tail;

@@ -65,7 +65,8 @@ Eviction::Plan Eviction::plan(std::uint64_t bytes, std::uint64_t page_bytes) con
   };
   auto pin = pins_.begin();
   std::uint64_t pinned = 0;  // The bytes that the last pin has yet to cover.
-  for (const auto& [seq, entry] : ready_.loose(level_)) {
+  for (const Entry& entry : ready_.loose(level_)) {
+    const std::uint64_t seq = entry.seq.value;
     if (planned >= bytes) return found;
     if (page != nullptr && seq > page->alive.last()) {
       leave_page();
