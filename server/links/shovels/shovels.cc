@@ -107,7 +107,15 @@ bool Shovels::stop(const std::string& vhost, const std::string& name) {
     const Lock lock(mutex_);
     const auto at = shovels_.find({vhost, config::ParameterDefinition::kShovel, name});
     if (at == shovels_.end()) return false;
-    failure = stopped_.set(at->second->definition(), true);
+    const Shovel& shovel = *at->second;
+    const auto status = shovel.status();
+    if (!shovel.settings().source.queue && !shovel.is_stopped() && !status->reason.empty() &&
+        (shovel.progress().pending > 0 || status->reason.starts_with("destination"))) {
+      throw std::invalid_argument(
+          "a stop would delete the shovel's temporary queue, whose messages cannot be forwarded (" +
+          status->reason + "); fix that first, or delete the shovel to drop them");
+    }
+    failure = stopped_.set(shovel.definition(), true);
     at->second->drain();
   }
   await_stored(std::move(failure));

@@ -31,7 +31,8 @@ class Shovels {
   // These two block until the new state is stored, and throw std::runtime_error if that fails.
   // False: there is no such shovel.
   bool restart(const std::string& vhost, const std::string& name);
-  // Drains the shovel. It stays stopped until it is restarted or changed.
+  // Drains the shovel. It stays stopped until it is restarted or changed. Throws
+  // std::invalid_argument if the shovel is stuck, and its backlog would be deleted.
   bool stop(const std::string& vhost, const std::string& name);
   // Some that were stopped are still waiting for their last confirms.
   bool any_ending();

@@ -296,3 +296,15 @@ def test_a_restarted_shovel_moves_only_the_rest_of_its_number(api, client):
     api("DELETE", "shovels/vhost/%2F/s/restart")
     eventually(lambda: api("GET", "shovels") == [])
     assert client.ready("b") == 5
+
+
+def test_a_blocked_shovel_from_an_exchange_refuses_to_stop(api, client):
+    client.queue("small", durable=True, arguments=FULL_AT_THREE)
+    put_shovel(api, src_exchange="amq.fanout", dest_queue="small")
+    await_state(api, "running")
+    for number in range(6):
+        client.publish("amq.fanout", "", str(number).encode())
+    await_state(api, "blocked", "refuses messages")
+    code, answer = api.send("POST", "shovels/vhost/%2F/s/stop")
+    assert code == 400 and "temporary queue" in answer["reason"]
+    assert sorted(take(client, "small", 6)) == list(range(6))
