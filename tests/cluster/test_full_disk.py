@@ -49,9 +49,9 @@ def test_publishers_are_blocked_before_a_majority_is_full_and_go_on_when_there_i
 
 
 def fill_up_to(path, free):
-    """Writes a file that leaves so many bytes free on its file system."""
-    with path.open("wb") as file:
-        os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(path.parent).free - free)
+    """Grows a file until so many bytes are free on its file system. The space never grows in between."""
+    with path.open("ab") as file:
+        os.posix_fallocate(file.fileno(), file.tell(), shutil.disk_usage(path.parent).free - free)
 
 
 def test_the_alarm_names_the_node_whose_disk_is_full(on_small_disks):

@@ -107,14 +107,18 @@ def test_a_standby_with_changed_files_does_not_take_over_and_fetches_them(daemon
 
 def test_kills_do_not_pile_up_log_files(cluster):
     leader, victim = cluster.leader(), cluster.followers()[0]
-    for number in range(8):
+    for number in range(32):
+        # Every fourth start saves a checkpoint. That trims the log only if the node has heard both others by then.
+        if number >= 8 and len(list(victim.data.glob("replica.journal-*"))) <= 8:
+            break
         victim.kill()
         victim.start()
         publish(leader, "q", [number])
         eventually(lambda: victim.status().get("commit", 0) >= leader.status()["commit"], "the entry")
+    eventually(lambda: len(list(victim.data.glob("replica.journal-*"))) <= 8, "a trimmed log")
+    victim.kill()
     sizes = [path.stat().st_size for path in victim.data.glob("replica.journal-*")]
     assert len([size for size in sizes if size > 1 << 20]) <= 1
-    eventually(lambda: len(list(victim.data.glob("replica.journal-*"))) <= 8, "a trimmed log")
 
 
 def stream_files(node):
