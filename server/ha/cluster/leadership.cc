@@ -173,7 +173,8 @@ std::string Leadership::command(const replication::Command& command) {
     if (command.name == node_.settings.node) return "node " + command.name + " leads already";
     if (find_successor(node_, command.name) != nullptr) return "";
     if (command.name.empty()) return "no other node is reachable and up to date";
-    return "node " + command.name + " is not a voter, is unreachable, or is not up to date";
+    return "node " + command.name +
+           " is not a voter, is unreachable, is not up to date, or is short of disk space";
   }
   if (node_.consensus->state().changes_members) return "another change of members is under way";
   if (!unproposed_.empty()) return "a large message is being replicated; try again";

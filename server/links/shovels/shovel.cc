@@ -5,9 +5,9 @@
 #include <string_view>
 #include <utility>
 
+#include "server/core/events/lifecycle_events.h"
 #include "server/core/queues/mqtt_names.h"
 #include "server/links/shovels/migration_source.h"
-#include "server/core/events/lifecycle_events.h"
 
 namespace leveret::server {
 namespace {
