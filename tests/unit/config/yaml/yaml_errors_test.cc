@@ -18,7 +18,8 @@ const std::string kTopKeys =
     "operator_policies, "
     "exchanges, "
     "queues, bindings, shovels, tls, auth, management, metrics, replication, cluster, "
-    "mqtt, stomp, websocket, event_exchange, federation_upstreams, federation_upstream_sets";
+    "mqtt, stomp, websocket, event_exchange, discarded, federation_upstreams, "
+    "federation_upstream_sets";
 const std::string kLimitKeys =
     "frame_max, channel_max, heartbeat, handshake_timeout, max_message_size, connection_max, "
     "consumers_per_channel, memory_watermark, disk_free_limit, paging_budget, output_buffer, "
