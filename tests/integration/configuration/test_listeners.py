@@ -6,6 +6,7 @@ import socket
 import struct
 import subprocess
 import threading
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -16,15 +17,21 @@ from process import TIMEOUT, running
 pytestmark = pytest.mark.usefixtures("configured")
 
 
-def bind(host):
-    """A socket that takes an address, as some other program would, and its port."""
-    taken = socket.create_server((host, 0), family=socket.AF_INET6 if ":" in host else socket.AF_INET)
-    return taken, str(taken.getsockname()[1])
+@contextmanager
+def taken_port(host):
+    """Listens on that host, as some other program would, and yields the port."""
+    with socket.socket() as reserved:
+        # The kernel gives this IPv4 port to no other test, but the broker can still listen on it.
+        reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reserved.bind(("127.0.0.1", 0))
+        port = reserved.getsockname()[1]
+        with socket.create_server((host, port), family=socket.AF_INET6 if ":" in host else socket.AF_INET):
+            yield str(port)
 
 
 def has_ipv6():
     try:
-        bind("::1")[0].close()
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
     except OSError:
         return False
     return True
@@ -53,8 +60,7 @@ def test_both_families_have_one_port(tmp_path, options):
 
 @IPV6
 def test_the_default_does_without_an_ipv6_port_that_is_taken(tmp_path):
-    other, port = bind("::1")
-    with other, running(tmp_path, "--port", port) as broker:
+    with taken_port("::1") as port, running(tmp_path, "--port", port) as broker:
         assert broker.wait_start() == [("127.0.0.1", int(port))]
         assert f"cannot listen on [::1]:{port}: Address already in use; left out\n" in "".join(broker.lines)
         broker.end()
@@ -62,8 +68,7 @@ def test_the_default_does_without_an_ipv6_port_that_is_taken(tmp_path):
 
 @pytest.mark.parametrize("host, options", [("127.0.0.1", []), pytest.param("::1", ["--bind", "localhost"], marks=IPV6)])
 def test_no_other_address_is_left_out(tmp_path, host, options):
-    other, port = bind(host)
-    with other, running(tmp_path, "--port", port, *options) as broker:
+    with taken_port(host) as port, running(tmp_path, "--port", port, *options) as broker:
         broker.wait_line(f"{port}: Address already in use\n")
         assert broker.process.wait(TIMEOUT) == 1
 
