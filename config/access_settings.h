@@ -90,14 +90,14 @@ enum class AuthBackend : std::uint8_t { kInternal, kOAuth2, kHttp };
 inline constexpr auto kAuthBackends =
     std::to_array<std::string_view>({"internal", "oauth2", "http"});
 inline constexpr auto kAuthMechanisms =
-    std::to_array<std::string_view>({"PLAIN", "AMQPLAIN", "EXTERNAL"});
+    std::to_array<std::string_view>({"PLAIN", "AMQPLAIN", "EXTERNAL", "ANONYMOUS"});
 
 // The ways to log in that are allowed.
 struct LoginMethods {
   // In the order in which they are tried. A backend that has no section admits nobody.
   std::vector<AuthBackend> backends = {AuthBackend::kInternal, AuthBackend::kOAuth2,
                                        AuthBackend::kHttp};
-  // SASL mechanisms, for AMQP.
+  // SASL mechanisms, for AMQP. Only AMQP 1.0 has ANONYMOUS.
   std::vector<std::string_view> mechanisms = {kAuthMechanisms.begin(), kAuthMechanisms.end()};
 };
 

@@ -19,6 +19,19 @@ struct AnonymousLogin {
   bool operator==(const AnonymousLogin&) const = default;
 };
 
+struct Amqp10Settings {
+  bool enabled = true;
+  std::string vhost = "/";  // unless the hostname in open is "vhost:NAME"
+  // The account of the SASL mechanism ANONYMOUS.
+  AnonymousLogin anonymous{.allowed = true};
+  // Whether ANONYMOUS is only for programs on this host, whatever loopback_users says.
+  bool anonymous_is_local = true;
+  std::uint16_t sessions_per_connection = 64;  // at least 1
+  std::uint32_t links_per_session = 256;       // at least 1
+
+  bool operator==(const Amqp10Settings&) const = default;
+};
+
 struct MqttSettings {
   std::string vhost = "/";  // unless the user name is "vhost:user"
   std::string exchange = "amq.topic";

@@ -188,6 +188,7 @@ struct Settings {
   MessageStamps stamps = {};
   std::vector<IpNetwork> trusted_proxies = {};  // may send a PROXY header; empty: all
   DiscardedSettings discarded = {};
+  Amqp10Settings amqp10 = {};
 };
 
 }  // namespace leveret::config

@@ -74,7 +74,7 @@ std::uint16_t choose_loop_count(std::uint16_t configured) {
 std::string password_mechanisms(const config::LoginMethods& methods) {
   std::string names;
   for (const std::string_view name : methods.mechanisms) {
-    if (name != "EXTERNAL") names.append(names.empty() ? "" : " ").append(name);
+    if (name.ends_with("PLAIN")) names.append(names.empty() ? "" : " ").append(name);
   }
   return names;
 }
@@ -401,10 +401,13 @@ void Broker::publish_settings() {
   settings->compatibility = configuration_.settings.compatibility;
   settings->mqtt = in_force.mqtt;
   settings->stomp = configuration_.settings.stomp;
+  settings->amqp10 = configuration_.settings.amqp10;
   settings->stamps = configuration_.settings.stamps;
   settings->memory = plan_memory(settings->limits, available_memory());
   settings->limits.max_message_size = settings->memory.message;
   announced_cluster_name_ = node_->federation_name();
+  settings->node_name = node_name(node_->started_with);
+  settings->cluster_name = announced_cluster_name_;
   settings->offer.server_properties =
       server_properties(announced_cluster_name_, reported_version(settings->compatibility));
   settings->offer.mechanisms = password_mechanisms(configuration_.settings.auth.methods);

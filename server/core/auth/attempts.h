@@ -13,8 +13,8 @@ namespace leveret::server {
 // Counts logins, and delays the answers to a host that keeps failing as one user. Any thread.
 class LoginAttempts {
  public:
-  enum class Protocol : std::uint8_t { kAmqp, kHttp, kMqtt, kStomp };
-  static constexpr std::array kProtocols{"amqp091", "http", "mqtt", "stomp"};
+  enum class Protocol : std::uint8_t { kAmqp, kHttp, kMqtt, kStomp, kAmqp10 };
+  static constexpr std::array kProtocols{"amqp091", "http", "mqtt", "stomp", "amqp10"};
   struct Tally {
     std::uint64_t succeeded = 0;
     std::uint64_t failed = 0;

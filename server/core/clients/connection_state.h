@@ -116,6 +116,7 @@ struct ConnectionState {
   std::uint64_t writes = 0;
   std::size_t output_bytes = 0;  // that wait for the client
   std::vector<ChannelState> channels;
+  std::string container_id = {};  // of AMQP 1.0, whose sessions are listed as channels
 };
 
 }  // namespace leveret::server

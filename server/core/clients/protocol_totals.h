@@ -11,7 +11,7 @@
 namespace leveret::server {
 
 // One protocol's share of a loop's ConnectionTotals. IncomingPublish adds to both.
-// AMQP adds nothing here, which keeps its message path short: its share is the remainder.
+// AMQP 0-9-1 adds nothing here, which keeps its message path short: its share is the remainder.
 struct ProtocolTotals {
   // `counts` and `for_confirm` are those given to ConnectionCounters::add_published().
   void add_published(const Counts& counts, bool for_confirm) {
@@ -24,10 +24,10 @@ struct ProtocolTotals {
   SizeHistogram sizes;  // of the bodies given to SocketConnection::note_publish()
 };
 
-// One protocol for each metric label other than AMQP's.
-inline constexpr std::array kOtherProtocols{kMqtt311, kMqtt5, kMqtt31, kStomp12};
+// One protocol for each metric label other than that of AMQP 0-9-1.
+inline constexpr std::array kOtherProtocols{kAmqp10, kMqtt311, kMqtt5, kMqtt31, kStomp12};
 
-// On the thread of `loop` only. REQUIRES: `protocol` is not AMQP.
+// On the thread of `loop` only. REQUIRES: `protocol` is not AMQP 0-9-1.
 ProtocolTotals& protocol_totals_of(Loop& loop, const ClientProtocol& protocol);
 
 }  // namespace leveret::server

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string>
 
 #include "config/settings.h"
 #include "protocol/connection_fsm.h"
@@ -19,6 +20,9 @@ struct RuntimeSettings {
   config::MqttSettings mqtt;
   config::StompSettings stomp;
   config::MessageStamps stamps = {};
+  config::Amqp10Settings amqp10 = {};
+  std::string node_name = {};
+  std::string cluster_name = {};
 };
 
 // The frame_max for a client of any protocol, which may send only what an AMQP client could send.

@@ -14,4 +14,7 @@ bool is_relayed_from_elsewhere(const HttpRequest& request);
 // another site can point its own name to 127.0.0.1 and try guest's password.
 bool is_browser_with_foreign_host(const HttpRequest& request, const Peer& peer);
 
+// Whether the request comes from a web page that was not loaded from this host.
+bool is_from_foreign_page(const HttpRequest& request, const Peer& peer);
+
 }  // namespace leveret::server

@@ -25,6 +25,7 @@ struct ClientProtocol {
 };
 
 inline constexpr ClientProtocol kAmqp091{"AMQP 0-9-1", "amqp091"};
+inline constexpr ClientProtocol kAmqp10{"AMQP 1-0", "amqp10"};
 inline constexpr ClientProtocol kMqtt31{"MQTT 3-1", "mqtt310"};
 inline constexpr ClientProtocol kMqtt311{"MQTT 3-1-1", "mqtt311"};
 inline constexpr ClientProtocol kMqtt5{"MQTT 5-0", "mqtt50"};

@@ -138,6 +138,7 @@ std::size_t WebSocketTransport::take_request(char* bytes, std::size_t size) {
   const HttpRequest& request = done->reader.message();
   if (is_relayed_from_elsewhere(request) || is_browser_with_foreign_host(request, peer_))
     peer_.is_loopback = false;
+  peer_.is_foreign_page = is_from_foreign_page(request, peer_);
   // The request has ended within `bytes`, so the rest fits there.
   const std::size_t rest = std::min(done->input.size(), size);
   std::memcpy(bytes, done->input.data(), rest);
