@@ -5,8 +5,9 @@ from dataclasses import dataclass
 
 import pytest
 
-pytest.register_assert_rewrite("amqp_codec", "amqp_wire", "daemon")
+pytest.register_assert_rewrite("amqp10_wire", "amqp_codec", "amqp_wire", "daemon")
 
+import amqp10_wire  # noqa: E402
 import amqp_wire  # noqa: E402
 import through_follower  # noqa: E402
 from daemon import CONFIG, Daemon  # noqa: E402
@@ -143,3 +144,17 @@ def connection(connect):
 @pytest.fixture
 def channel(connection):
     return connection.channel()
+
+
+@pytest.fixture
+def connect10(broker, name):
+    """Like `connect`, for AMQP 1.0. `connect10.raw()` opens a RawClient, before its handshake."""
+    with ExitStack() as stack:
+        def open_client(address=None, **options):
+            return stack.enter_context(amqp10_wire.Client(address or broker.address, **options))
+
+        def open_raw(address=None, **options):
+            return stack.enter_context(amqp10_wire.RawClient(address or broker.address, **options))
+
+        open_client.raw = open_raw
+        yield open_client
