@@ -12,6 +12,10 @@
 
 namespace leveret::config::rule {
 
+// The filters of AMQP 1.0 have names and type rules of their own; see dialects.h.
+enum class Dialect : std::uint8_t { kNative, kAmqpSql, kJms };
+enum class AmqpField : std::uint8_t;
+
 // A part of a message that a rule names.
 struct Field {
   enum class Kind : std::uint8_t {
@@ -36,6 +40,9 @@ struct Field {
     kUserId,
     kAppId,
     kClusterId,
+    // The message as a client of AMQP 1.0 sees it.
+    kApplicationProperty,
+    kAmqpField,
   };
   // The step [*], which stands for each element of an array.
   struct Each {
@@ -45,7 +52,7 @@ struct Field {
   using Step = std::variant<std::string, std::size_t, Each>;
 
   Kind kind = Kind::kHeader;
-  // For kHeader, the header's name. For other kinds, a text that identifies the field uniquely.
+  // The name of a header or an application property. Otherwise a text that identifies the field.
   std::string name;
   // For kJson and kNestedHeader. The first step of a nested header is the header's name.
   std::vector<Step> path;
@@ -53,6 +60,7 @@ struct Field {
   bool has_each = false;         // The path has [*], so the field has any number of values.
   bool counts_elements = false;  // An array must be read as Value::of_array(), for LENGTH.
   std::string spelling = {};     // The field as the rule writes it, for messages to people.
+  AmqpField amqp = {};           // For kAmqpField.
 
   bool reads_body() const { return kind == Kind::kBody || kind == Kind::kJson; }
 };
@@ -95,6 +103,7 @@ enum class Operator : std::uint8_t {
 struct Expression {
   Operator op = Operator::kConstant;
   std::uint8_t depth = 1;
+  Dialect dialect = Dialect::kNative;  // The same in all parts of a rule.
   Value constant;
   std::unique_ptr<const std::string> text;  // Owns the bytes of constant.text.
   std::shared_ptr<const Field> field;

@@ -4,6 +4,13 @@
 
 namespace leveret::config::rule {
 
+Value Value::of_unsigned(std::uint64_t value) {
+  if (value <= INT64_MAX) return of_integer(static_cast<std::int64_t>(value));
+  const auto rounded = static_cast<double>(value);
+  return {Kind::kReal, static_cast<std::int64_t>(static_cast<long double>(value) - rounded),
+          rounded};
+}
+
 Value Value::of_header(const protocol::FieldValue& value) {
   if (value.is_text()) return of_text(value.payload);
   if (const auto whole = value.integer()) return of_integer(*whole);

@@ -27,6 +27,8 @@ struct Value {
   static Value of_real(double value) {
     return {std::isnan(value) ? Kind::kOpaque : Kind::kReal, 0, value};
   }
+  // Above INT64_MAX the result is a real, and its `integer` is what the rounding has lost.
+  static Value of_unsigned(std::uint64_t value);
   static Value of_text(std::string_view value) { return {Kind::kText, 0, 0, value}; }
   // An array whose elements were counted. Other opaque values have an `integer` of 0.
   static Value of_array(std::int64_t size) { return {Kind::kOpaque, size + 1}; }

@@ -54,7 +54,7 @@ bool has_operator(const Expression& part, Operator first, Operator last) {
 }
 
 Expression copy_of(const Expression& part) {
-  Expression copy{part.op, part.depth, part.constant, nullptr, part.field, {}};
+  Expression copy{part.op, part.depth, part.dialect, part.constant, nullptr, part.field, {}};
   if (part.text) {
     copy.text = std::make_unique<const std::string>(*part.text);
     copy.constant.text = *copy.text;
