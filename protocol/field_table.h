@@ -177,6 +177,8 @@ class FieldTableBuilder {
   }
   FieldTableBuilder& copy_without(FieldTable from, std::initializer_list<std::string_view> names);
 
+  // Keeps the memory for the next table.
+  void clear() { bytes_.clear(); }
   std::string take() { return std::move(bytes_); }
   std::string_view bytes() const { return bytes_; }
 

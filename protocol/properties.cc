@@ -85,7 +85,13 @@ WireError parse_properties(std::string_view bytes, BasicProperties* out) {
 }
 
 std::string encode_properties(const BasicProperties& properties) {
-  std::string out(sizeof(std::uint16_t), '\0');
+  std::string out;
+  encode_properties(properties, out);
+  return out;
+}
+
+void encode_properties(const BasicProperties& properties, std::string& out) {
+  out.assign(sizeof(std::uint16_t), '\0');
   // Enough for the usual properties, so that the string does not grow in several steps.
   constexpr std::size_t kUsualBytes = 160;
   out.reserve(kUsualBytes + properties.header_table().bytes().size());
@@ -97,7 +103,6 @@ std::string encode_properties(const BasicProperties& properties) {
     write(out, *property);
   });
   store_u16(out.data(), flags);
-  return out;
 }
 
 }  // namespace leveret::protocol

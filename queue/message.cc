@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <new>
 
+#include "protocol/amqp10/stored_form.h"
 #include "protocol/base/assert.h"
 #include "protocol/big_endian.h"
 #include "protocol/frame.h"
@@ -24,9 +25,10 @@ using protocol::store_u64;
 constexpr std::size_t kHeaderFixed = 12;
 // A larger body gets room for this much at first and more as it arrives.
 constexpr std::size_t kBodyRoomFirst = 1024 * 1024;
-// Offset of the channel in a frame, and its value in the header frame for a verified sender.
+// Offset of the channel in a frame, and the flags that it holds in the header frame.
 constexpr std::size_t kChannelAt = 1;
 constexpr std::uint16_t kVerifiedSender = 1;
+constexpr std::uint16_t kHasTrailer = 2;
 
 char* put_short_string(char* at, std::string_view text) {
   *at++ = static_cast<char>(text.size());
@@ -69,11 +71,10 @@ void Message::destroy(Message* message) noexcept {
   BlockCache::release(message, bytes);
 }
 
-MessageRef Message::create(const Parts& parts) {
+MessageRef Message::begin(const Parts& parts, std::size_t room) {
   const std::size_t start = 1 + parts.exchange.size() + 1 + parts.routing_key.size() + 1;
   const std::size_t header = kFrameHeaderBytes + kHeaderFixed + parts.properties.size() + 1;
-  const std::size_t body_room = std::min<std::uint64_t>(parts.body_size, kBodyRoomFirst);
-  const std::size_t body = parts.body_size == 0 ? 0 : kFrameHeaderBytes + body_room + 1;
+  const std::size_t body = room + (parts.body_size == 0 ? 0 : protocol::kFrameOverhead);
   Message* message = allocate(sizeof(Message) + start + header + body, parts);
   message->header_at_ = static_cast<std::uint32_t>(start);
   message->body_at_ = static_cast<std::uint32_t>(start + header);
@@ -94,6 +95,10 @@ MessageRef Message::create(const Parts& parts) {
   }
   message->image_size_ = static_cast<std::uint32_t>(at - message->bytes());
   return MessageRef(message);
+}
+
+MessageRef Message::create(const Parts& parts) {
+  return begin(parts, std::min<std::uint64_t>(parts.body_size, kBodyRoomFirst));
 }
 
 void Message::append_body(MessageRef& message, std::string_view bytes) {
@@ -148,8 +153,21 @@ MessageRef Message::create(const Parts& parts, std::string_view body) {
   return message;
 }
 
+MessageRef Message::create(const Parts& parts, std::string_view body, std::string_view trailer) {
+  if (trailer.empty()) return create(parts, body);
+  Parts complete = parts;
+  complete.body_size = body.size();
+  MessageRef message = begin(complete, body.size() + trailer.size());
+  if (!body.empty()) append_body(message, body);
+  trailer.copy(message->bytes() + message->image_size_, trailer.size());
+  message->image_size_ += static_cast<std::uint32_t>(trailer.size());
+  char* flags = message->bytes() + message->header_at_ + kChannelAt;
+  store_u16(flags, protocol::load_u16(flags) | kHasTrailer);
+  return message;
+}
+
 MessageRef Message::copy_with(const Message& from, const Parts& parts) {
-  return create(parts, from.body());
+  return create(parts, from.body(), from.trailer());
 }
 
 MessageRef Message::restore(std::string_view image, bool persistent, std::uint8_t priority,
@@ -171,7 +189,13 @@ MessageRef Message::restore(std::string_view image, bool persistent, std::uint8_
   if (header_size < kHeaderFixed || image.size() < body_at) return nullptr;
   const std::uint64_t body = number(header_at + kFrameHeaderBytes + 4, 8);
   if (body > protocol::kBodySizeMax) return nullptr;
-  if (image.size() != body_at + (body == 0 ? 0 : kFrameHeaderBytes + body + 1)) return nullptr;
+  const std::uint64_t trailer_at = body_at + (body == 0 ? 0 : kFrameHeaderBytes + body + 1);
+  if ((number(header_at + kChannelAt, 2) & kHasTrailer) == 0) {
+    if (image.size() != trailer_at) return nullptr;
+  } else if (image.size() < trailer_at ||
+             !protocol::amqp10::Trailer::parse(image.substr(trailer_at), body)) {
+    return nullptr;
+  }
 
   Message* message = allocate(sizeof(Message) + image.size());
   message->persistent_ = persistent;
@@ -188,7 +212,7 @@ MessageRef Message::restore(std::string_view image, bool persistent, std::uint8_
 }
 
 bool Message::has_verified_sender() const {
-  return protocol::load_u16(bytes() + header_at_ + kChannelAt) == kVerifiedSender;
+  return (protocol::load_u16(bytes() + header_at_ + kChannelAt) & kVerifiedSender) != 0;
 }
 
 std::string_view Message::exchange() const {

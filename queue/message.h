@@ -7,19 +7,23 @@
 
 #include <boost/smart_ptr/intrusive_ptr.hpp>
 
+#include "protocol/limits.h"
+
 // A message in memory is one block that holds the frames of its delivery as they go on the wire:
 //
 //   exchange (short string)  routing key (short string)  0xCE      end of the deliver method frame
 //   0x02 channel size  class weight body-size properties  0xCE     header frame
 //   0x03 channel size  body  0xCE                                  body frame; none if the body is
 //                                                                  empty
+//   trailer                                                        only for AMQP 1.0
 //
-// A delivery writes the beginning of its method frame, then this image, and patches the channel
+// A delivery writes the beginning of its method frame, then these frames, and patches the channel
 // into both frames. Only a body that is larger than the receiver's frame_max is cut into frames
 // anew.
 //
-// In the image the channel of the header frame is 0, or 1 for has_verified_sender(). No client can
-// set it, and it is stored wherever the image is: in the journal, in pages and in streams.
+// In the image the channel of the header frame holds flags: 1 for has_verified_sender(), and 2 for
+// a trailer. No client can set them, and they are stored wherever the image is: in the journal, in
+// pages and in streams.
 namespace leveret::queue {
 
 class Message;
@@ -52,6 +56,8 @@ class Message {
   static void append_body(MessageRef& message, std::string_view bytes);
   // A complete message.
   static MessageRef create(const Parts& parts, std::string_view body);
+  // REQUIRES: the trailer is empty, or Store::allow_trailers() has succeeded.
+  static MessageRef create(const Parts& parts, std::string_view body, std::string_view trailer);
   // One that came in these frames, on any channel, as `parts` says of it, body_size included.
   struct Frames {
     std::string_view names;       // exchange and routing key, short strings
@@ -59,7 +65,7 @@ class Message {
     std::size_t header_size = 0;  // of the header frame
   };
   static MessageRef from_frames(const Frames& frames, const Parts& parts);
-  // The same properties and body under other exchange, key or properties.
+  // The same body and trailer under other exchange, key or properties.
   static MessageRef copy_with(const Message& from, const Parts& parts);
 
   // A message from its image(), as a disk kept it. Null if the bytes are no image.
@@ -81,11 +87,19 @@ class Message {
   // connection of that user published this message to the route that it is on.
   bool has_verified_sender() const;
 
-  // Exchange, key and frame end, header frame, body frame: see above.
+  // Exchange, key and frame end, header frame, body frame, trailer: see above.
   std::string_view image() const { return {bytes(), image_size_}; }
-  // Where in image() the frames begin. body_frame_at() equals image().size() for an empty body.
+  // Where in image() the frames begin. body_frame_at() equals trailer_at() for an empty body.
   std::uint32_t header_frame_at() const { return header_at_; }
   std::uint32_t body_frame_at() const { return body_at_; }
+  // Where the frames end. REQUIRES, also for the next two: the message is complete.
+  std::size_t trailer_at() const {
+    return body_at_ + (body_size_ == 0 ? 0 : body_size_ + protocol::kFrameOverhead);
+  }
+  // See protocol/amqp10/stored_form.h.
+  std::string_view trailer() const { return {bytes() + trailer_at(), image_size_ - trailer_at()}; }
+  // What counts for rate limits and for free disk space.
+  std::uint64_t charged_bytes() const { return body_size_ + trailer().size(); }
   // Memory it takes, for accounting.
   std::size_t footprint() const { return capacity_; }
 
@@ -109,6 +123,8 @@ class Message {
   static Message* allocate(std::size_t capacity);
   // With what it is told of its properties, exchange and key.
   static Message* allocate(std::size_t capacity, const Parts& parts);
+  // Writes all that precedes the bytes of the body. `room`: for the body and the trailer.
+  static MessageRef begin(const Parts& parts, std::size_t room);
   static void destroy(Message* message) noexcept;
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
   const char* bytes() const { return reinterpret_cast<const char*>(this + 1); }

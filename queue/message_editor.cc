@@ -3,15 +3,17 @@
 namespace leveret::queue {
 
 MessageRef rebuilt(const Message& message, const Changes& changes) {
-  return Message::copy_with(
-      message, {.exchange = changes.exchange.value_or(message.exchange()),
-                .routing_key = changes.routing_key.value_or(message.routing_key()),
-                .properties = changes.properties.value_or(message.properties()),
-                .body_size = message.body_size(),
-                .persistent = message.persistent(),
-                .priority = changes.priority.value_or(message.priority()),
-                .expiration_ms = changes.expiration_ms.value_or(message.expiration_ms()),
-                .verified_sender = changes.verified_sender});
+  const Message::Parts parts{
+      .exchange = changes.exchange.value_or(message.exchange()),
+      .routing_key = changes.routing_key.value_or(message.routing_key()),
+      .properties = changes.properties.value_or(message.properties()),
+      .body_size = message.body_size(),
+      .persistent = message.persistent(),
+      .priority = changes.priority.value_or(message.priority()),
+      .expiration_ms = changes.expiration_ms.value_or(message.expiration_ms()),
+      .verified_sender = changes.verified_sender};
+  return changes.trailer ? Message::create(parts, message.body(), *changes.trailer)
+                         : Message::copy_with(message, parts);
 }
 
 std::string MessageEditor::encode() {

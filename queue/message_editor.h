@@ -19,6 +19,7 @@ struct Changes {
   std::optional<std::int64_t> expiration_ms = {};
   // Not taken from the original, so that a copy acts for no user unless its maker says so.
   bool verified_sender = false;
+  std::optional<std::string_view> trailer = {};
 };
 // The one place that makes a message out of another: body and persistence stay.
 MessageRef rebuilt(const Message& message, const Changes& changes);

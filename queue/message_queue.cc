@@ -128,7 +128,7 @@ MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, Mon
     discard(entry, DeadLetterReason::kExpired, effects);
     return PublishResult::kAccepted;
   }
-  header_bytes_ = (7 * header_bytes_ + message->body_frame_at()) / 8;
+  header_bytes_ = (7 * header_bytes_ + message->body_frame_at() + message->trailer().size()) / 8;
   if (settings_.implicit_priorities != ready_.has_implicit_priorities()) [[unlikely]]
     review_priorities();
   paged_.add_deadline(entry);

@@ -60,7 +60,7 @@ DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create(
   opened->name = {FileKind::kJournal, number, options_.random(), 0};
   const std::string name = opened->name.text();
   RecordBatch header;
-  header.add(RecordType::kFileHeader, encode_file_header(FileKind::kJournal));
+  header.add(RecordType::kFileHeader, encode_file_header(FileKind::kJournal, format()));
   // A reader knows so even if nothing of what comes next gets to stable storage.
   for (const JournalPlace& place : closed) header.add_place(RecordType::kClosed, place);
   header.add_place(RecordType::kSynced, synced);
@@ -184,13 +184,16 @@ bool Journal::rotate(std::uint64_t least_bytes, Appended* result) {
 
 void Journal::collect_notes() {
   notes_.clear();
+  // Every release checks the version of a file header, wherever in the file it is.
+  if (is_format_pending_)
+    notes_.add(RecordType::kFileHeader, encode_file_header(FileKind::kJournal, format()));
   for (const JournalPlace& place : closed_untold_) notes_.add_place(RecordType::kClosed, place);
   if (synced_ != synced_told_) notes_.add_place(RecordType::kSynced, synced_);
   if (saved_untold_ != 0) notes_.add_place(RecordType::kSaved, {saved_untold_, 0});
 }
 
 std::uint64_t Journal::notes_bytes_max() const {
-  return (closed_untold_.size() + 3) * kNoteBytes;
+  return (closed_untold_.size() + (is_format_pending_ ? 4 : 3)) * kNoteBytes;
 }
 
 DiskFailure Journal::write(RecordBatch* batch) {
@@ -217,6 +220,7 @@ DiskFailure Journal::write(RecordBatch* batch) {
   closed_untold_.clear();
   synced_told_ = synced_;
   saved_untold_ = 0;
+  is_format_pending_ = false;
   ++counters_.writes;
   counters_.records += notes_.records();
   counters_.bytes += notes_.bytes();
@@ -231,6 +235,14 @@ void Journal::note_synced() {
 void Journal::note_saved(std::uint32_t state) {
   const Lock lock(mutex_);
   saved_untold_ = state;
+  write_notes();
+}
+
+void Journal::raise_format(std::uint32_t format) {
+  const Lock lock(mutex_);
+  if (format <= format_) return;
+  format_ = format;
+  is_format_pending_ = true;
   write_notes();
 }
 

@@ -37,6 +37,8 @@ class Journal {
     std::function<std::uint64_t()> random;
     // Kept free for when the disk is full; see Reserve.
     std::uint64_t reserve_bytes = 0;
+    // See raise_format().
+    std::uint32_t format = kFirstFormat;
   };
 
   // `first_file`: greater than that of any journal file on the disk, and these are durable.
@@ -68,6 +70,10 @@ class Journal {
   void note_synced();
   // Writes down that the saved state with this number is complete.
   void note_saved(std::uint32_t state);
+  // Writes down that only releases which know this format version may read the store. The note
+  // precedes all later appends, and later files have that version.
+  void raise_format(std::uint32_t format);
+  std::uint32_t format() const { return format_.load(std::memory_order_acquire); }
 
   // Creates the file that comes after the current one, so that append() need not, and fills the
   // reserve. True if both are there, or append() was faster and went on to a file of its own.
@@ -183,6 +189,7 @@ class Journal {
   JournalPlace synced_ LV_GUARDED_BY(mutex_);
   JournalPlace synced_told_ LV_GUARDED_BY(mutex_);
   std::uint32_t saved_untold_ LV_GUARDED_BY(mutex_) = 0;
+  bool is_format_pending_ LV_GUARDED_BY(mutex_) = false;
   int small_syncs_ LV_GUARDED_BY(mutex_) = 0;  // in a row
   RecordBatch notes_ LV_GUARDED_BY(mutex_);
   std::vector<iovec> parts_ LV_GUARDED_BY(mutex_);
@@ -192,6 +199,7 @@ class Journal {
 
   Mutex prepare_mutex_;
   Mutex sync_mutex_;  // of the one that syncs
+  std::atomic<std::uint32_t> format_{options_.format};
   std::atomic<bool> has_next_{false};
   std::atomic<std::uint32_t> current_number_{0};
   std::atomic<JournalPosition> written_{0};

@@ -57,12 +57,13 @@ bool decode_record_header(const char* bytes, const FileName& file, std::uint64_t
 std::uint32_t payload_crc(std::string_view bytes, std::uint32_t crc = 0);
 
 // The file header record's payload: "LEVERETJ", "LEVERETS" or "LEVERETM", u32 format version.
-// A saved state has the lowest version that describes the store, and all other files have
-// version 1.
+// A saved state has the lowest version that describes the store. All other files have version 1,
+// except for journal files from kTrailerFormat on.
 inline constexpr std::uint32_t kFirstFormat = 1;
 inline constexpr std::uint32_t kCompactFormat = 2;  // adds shared images and lists of seqs
-inline constexpr std::uint32_t kFormatVersion =
-    kCompactFormat;  // the newest that this release reads
+inline constexpr std::uint32_t kTrailerFormat = 3;  // adds Message::trailer()
+// The newest that this release reads.
+inline constexpr std::uint32_t kFormatVersion = kTrailerFormat;
 std::string encode_file_header(FileKind kind, std::uint32_t version = kFirstFormat);
 enum class FileHeaderCheck : std::uint8_t { kGood, kNotOurs, kNewer };
 FileHeaderCheck check_file_header(std::string_view payload, FileKind kind, std::uint32_t* version);

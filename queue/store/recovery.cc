@@ -137,8 +137,10 @@ void Recovery::load(const std::vector<FileName>& files) {
   result_.state_number = loaded.newest;
   journal_first_ = loaded.state.journal_first;
   for (const FileName& file : files) {
-    if (file.kind == FileKind::kSegment) segments_.adopt(file, loaded.state.format);
+    if (file.kind == FileKind::kSegment)
+      segments_.adopt(file, std::min(loaded.state.format, kCompactFormat));
   }
+  if (loaded.state.format >= kTrailerFormat) result_.journal_format = loaded.state.format;
   segments_.set_next_number(loaded.state.next_segment);
   std::set<std::uint32_t> missing;
   for (QueueState& state : loaded.state.queues) {
@@ -291,6 +293,7 @@ void Recovery::apply(const RecordReader::Record& record, std::uint32_t file) {
                           std::to_string(version) + ", this Leveret reads up to " +
                           std::to_string(kFormatVersion);
       }
+      result_.journal_format = std::max(result_.journal_format, version);
       return;
     }
     case RecordType::kMessage:

@@ -24,6 +24,7 @@ struct Recovered {
   // more, but giving it back takes as long as reading it.
   std::vector<Journal::FileInfo> to_trim;
   std::uint32_t next_journal_file = 1;
+  std::uint32_t journal_format = kFirstFormat;  // see Journal::raise_format()
   std::uint32_t state_number = 0;
   bool state_incomplete = false;  // a copy is damaged or missing: a new one should be saved soon
   std::uint32_t saved_state = 0;  // the newest that is known to have been complete; 0: not known

@@ -46,9 +46,11 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
       page.own_expiry_min = to_monotonic(page.own_expiry_min);
     }
   }
-  journal_ = std::make_unique<Journal>(
-      disk_, Journal::Options{options_.journal_file_bytes, options_.random, options_.reserve_bytes},
-      recovered_.next_journal_file);
+  journal_ =
+      std::make_unique<Journal>(disk_,
+                                Journal::Options{options_.journal_file_bytes, options_.random,
+                                                 options_.reserve_bytes, recovered_.journal_format},
+                                recovered_.next_journal_file);
   for (const Journal::FileInfo& file : recovered_.journal_files) journal_->adopt(file);
   saved_file_ = recovered_.next_journal_file;
   note_journal_length();
@@ -59,6 +61,13 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
 }
 
 Store::~Store() = default;
+
+bool Store::allow_trailers() {
+  if (journal_->format() >= kTrailerFormat) return true;
+  if (disk_.format_limit() < kTrailerFormat) return false;
+  journal_->raise_format(kTrailerFormat);
+  return true;
+}
 
 RestoredQueue Store::take_restored(StoreId id) {
   const Lock lock(restored_mutex_);
@@ -294,7 +303,7 @@ void Store::write_state() {
   SavedState saved;
   saved.number = ++state_number_;
   saved.next_segment = segments_.next_number();
-  saved.format = segments_.format();
+  saved.format = std::max(segments_.format(), journal_->format());
   std::vector<std::string> queue_states;
   std::uint32_t retire = closed_up_to_;
   for (QueueStore::State& state : states_) {

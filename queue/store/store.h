@@ -76,6 +76,10 @@ class Store {
   std::pair<std::uint64_t, std::uint64_t> drop_unclaimed();
   // Greatest id that the store has seen: new ones must be greater.
   StoreId last_id() const { return last_id_; }
+  // Must succeed before the first message with a trailer is created. It raises the store's format
+  // permanently, so that older releases refuse the store. False: another node or a standby has not
+  // reported that it reads that format. Any thread; after a success it is only an atomic load.
+  bool allow_trailers();
 
   // One for each loop; before the loops run. `post` runs a task on that loop.
   std::unique_ptr<QueueStore> make_queue_store(std::function<void(std::function<void()>)> post);

@@ -331,9 +331,9 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
   // Some queues store transient messages, too.
   const VhostView& vhost = *connection_.client().vhost();
   const queue::Message& message = *publish->message;
-  if (!message.persistent() && !has_disk_room(message.body_size()) &&
+  if (!message.persistent() && !has_disk_room(message.charged_bytes()) &&
       (routed_.delayed || vhost.routes->tables().any_stores_all(queues))) {
-    return disk_full_error(message.body_size());
+    return disk_full_error(message.charged_bytes());
   }
   if (exchange_ != counted_exchange_) {
     pass_on_counts();

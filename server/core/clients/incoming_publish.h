@@ -223,7 +223,7 @@ class IncomingPublish {
 
 template <typename Refuse, typename Number, typename Then>
 void IncomingPublish::submit(queue::MessageRef message, Refuse refuse, Number number, Then done) {
-  charge(message->body_size());
+  charge(message->charged_bytes());
   const auto go_on = [this, refuse, number, done](queue::MessageRef same, bool replied) {
     RoutedPublish publish{std::move(same), replied};
     if (const ErrorResult error = route(&publish, /*in_transaction=*/false)) [[unlikely]] {

@@ -71,14 +71,14 @@ void write_message_frames(OutputQueue& output, std::uint32_t frame_max, ChannelI
   const std::uint32_t body_at = message->body_frame_at();
   const bool whole =
       message->body_size() < OutputQueue::kBorrowFrom && body_fits(*message, frame_max);
-  const std::size_t copied = whole ? image.size() : body_at;
+  const std::size_t copied = whole ? message->trailer_at() : body_at;
 
   Buffer& out = output.buffer();
   char* at = out.prepare(start_bytes(start) + copied);
   at = put_start(at, channel, start, header_at);
   std::memcpy(at, image.data(), copied);
   store_u16(at + header_at + 1, channel.value);
-  if (whole && body_at < image.size()) store_u16(at + body_at + 1, channel.value);
+  if (body_at < copied) store_u16(at + body_at + 1, channel.value);
   out.commit(start_bytes(start) + copied);
   if (!whole) write_body_frames(output, frame_max, channel, message);
 }

@@ -1,0 +1,73 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "protocol/amqp10/sections.h"
+#include "protocol/amqp10/stored_form.h"
+#include "protocol/amqp10/writer.h"
+#include "protocol/properties.h"
+
+namespace leveret::protocol::amqp10 {
+
+struct DeliveryFacts {
+  std::string_view exchange = {};
+  std::string_view routing_key = {};
+  bool first_acquirer = true;
+  std::uint32_t delivery_count = 0;
+  // An MQTT response topic becomes an address of this exchange.
+  std::string_view mqtt_exchange = "amq.topic";
+};
+
+// The bytes of a message, in this order.
+struct EncodedMessage {
+  std::size_t size() const { return before.size() + payload.size() + after.size(); }
+
+  std::string_view before;   // valid until the next call of the OutgoingMessage
+  std::string_view payload;  // the stored body, or empty
+  std::string_view after;    // a part of the stored trailer, or empty
+};
+
+// Converts stored messages of any protocol to AMQP 1.0. It reuses its buffers, so keep one object
+// for each thread.
+//
+// The bare message and the footer of a 1.0 publisher stay as they were. Headers that the broker has
+// added or changed become message annotations. There are two exceptions: a gather replaces
+// reply-to, and a user who moves another user's message removes user-id.
+class OutgoingMessage {
+ public:
+  EncodedMessage encode(const StoredForm& stored, const DeliveryFacts& facts);
+  // For filters. The result is valid until the next call, and as long as the stored message.
+  MessageMetadata metadata(const StoredForm& stored, std::string_view mqtt_exchange = "amq.topic");
+
+ private:
+  struct NamedHeader {
+    std::string_view name;
+    FieldValue value;
+    std::uint32_t position = 0;
+    bool is_sent = false;  // The trailer has its original.
+  };
+
+  void reset();
+  // Fills headers_ with the wanted headers, sorted and without repeated names.
+  void collect_headers(FieldTable table, bool (*wanted)(const FieldTable::Entry&));
+  NamedHeader* find_header(std::string_view name);
+  void write_annotations(const BasicProperties& properties, const Trailer& trailer,
+                         const DeliveryFacts& facts, bool with_type);
+  void write_stored_annotations(Writer& writer, const Trailer& trailer);
+  void skip_projected_headers(const BasicProperties& properties, const Trailer& trailer);
+  void write_stored_properties(const BasicProperties& properties, std::string_view section);
+  void write_converted_properties(const BasicProperties& properties,
+                                  std::string_view mqtt_exchange);
+  void write_application_properties(FieldTable table);
+
+  std::string out_;
+  std::string address_;
+  FieldTableBuilder projected_;
+  std::vector<NamedHeader> headers_;
+};
+
+}  // namespace leveret::protocol::amqp10
