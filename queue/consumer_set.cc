@@ -44,11 +44,6 @@ QueueConsumer& ConsumerSet::next_of(Group& group) {
   return consumer;
 }
 
-bool ConsumerSet::may_take(const QueueConsumer& consumer) const {
-  if (queue_paused_) return false;
-  return consumer.has_credit() && (!single_active_ || consumers_.front()->id == consumer.id);
-}
-
 void ConsumerSet::set_queue_paused(bool paused) {
   if (std::exchange(queue_paused_, paused) == paused) return;
   for (const auto& consumer : consumers_) update(*consumer);
@@ -58,8 +53,9 @@ std::uint64_t ConsumerSet::would_take(std::uint64_t messages) const {
   std::uint64_t left = messages;
   for (const auto& group : groups_) {
     for (const QueueConsumer& consumer : group->ready) {
-      if (consumer.no_ack || consumer.prefetch == 0) return messages;
-      const std::uint64_t credit = consumer.prefetch - consumer.unacked;
+      if (!consumer.grants_credit && (consumer.no_ack || consumer.prefetch == 0)) return messages;
+      const std::uint64_t credit =
+          consumer.grants_credit ? consumer.credit.left() : consumer.prefetch - consumer.unacked;
       if (credit >= left) return messages;
       left -= credit;
     }
@@ -112,7 +108,7 @@ void ConsumerSet::remove(ConsumerId id) {
 }
 
 void ConsumerSet::update(QueueConsumer& consumer) {
-  const bool ready = may_take(consumer);
+  const bool ready = consumer.has_credit() && is_served(consumer);
   if (ready == consumer.is_linked()) return;
   Group& group = *consumer.group;
   if (ready) {

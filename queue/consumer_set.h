@@ -7,6 +7,7 @@
 #include <boost/intrusive/list.hpp>
 
 #include "protocol/base/ids.h"
+#include "queue/granted_credit.h"
 #include "queue/selection/scan.h"
 
 namespace leveret::queue {
@@ -26,6 +27,8 @@ struct ConsumerSpec {
   // A message whose header cannot be made to fit is withheld from it: see Effect::withheld.
   std::uint32_t frame_max = UINT32_MAX;
   std::shared_ptr<const Selector> selector = {};  // Null: it takes every message.
+  // It gets only as many messages as it has granted, at first none. Its prefetch must be 0.
+  bool grants_credit = false;
 };
 
 // A consumer and its credit.
@@ -38,9 +41,12 @@ struct QueueConsumer : ConsumerSpec, boost::intrusive::list_base_hook<> {
   // Messages whose headers it cannot take. They count as unacked until it leaves.
   std::vector<MessageSeq> withheld;
   bool withheld_too_many = false;
+  GrantedCredit credit;  // Used only with grants_credit.
 
   bool has_credit() const {
-    return !paused && !withheld_too_many && (no_ack || prefetch == 0 || unacked < prefetch);
+    if (paused || withheld_too_many) return false;
+    if (!no_ack && prefetch != 0) return unacked < prefetch;
+    return !grants_credit || credit.left() > 0;
   }
 };
 
@@ -112,6 +118,10 @@ class ConsumerSet {
   bool is_active(const Group& group) const {
     return !single_active_ || consumers_.front()->group == &group;
   }
+  // False: it gets nothing whatever its credit, because the queue is paused or another is active.
+  bool is_served(const QueueConsumer& consumer) const {
+    return !queue_paused_ && (!single_active_ || consumers_.front()->id == consumer.id);
+  }
   // The one that next() would give.
   const QueueConsumer* front() const {
     for (const auto& group : groups_) {
@@ -136,7 +146,6 @@ class ConsumerSet {
  private:
   Group& group_for(const ConsumerSpec& spec);
   std::vector<std::unique_ptr<QueueConsumer>>::iterator place_of(ConsumerId id);
-  bool may_take(const QueueConsumer& consumer) const;
 
   const bool single_active_;
   bool queue_paused_ = false;

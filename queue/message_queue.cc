@@ -182,6 +182,10 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
   }
   effects->push_back(std::move(effect));
   if (entry.appended) mark_.note_delivered(entry.seq.value);
+  if (consumer.grants_credit) [[unlikely]] {
+    consumer.credit.use();
+    consumers_.update(consumer);
+  }
   if (consumer.no_ack) {
     acknowledge(entry, effects);
     return;
@@ -307,6 +311,8 @@ bool MessageQueue::pump(MonotonicMs now, std::size_t budget, Effects* effects) {
       if (ready_.front() == nullptr) return false;
       continue;
     }
+    if (front->redelivered && resume_chosen_wait(*front, now)) [[unlikely]]
+      return pump_selected(now, budget, effects);
     if (!may_deliver(*front)) {
       if (front->seq.value > mark_.requested()) mark_.request(kEverything, last_seq_, effects);
       return false;
@@ -339,7 +345,7 @@ bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
     // Loading a page can let more messages expire. get() must find the message checked here.
     const std::uint64_t ready_before = ready_.size();
     expire(now, effects);
-    if (ready_.size() < ready_before) front = nullptr;
+    if (ready_.size() < ready_before || resume_chosen_wait(*front, now)) front = nullptr;
   }
   if (may_deliver(*front)) return true;
   if (front->seq.value > mark_.requested()) {

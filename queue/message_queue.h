@@ -15,6 +15,7 @@
 #include "config/model/arguments.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
+#include "queue/amendment.h"
 #include "queue/consumer_set.h"
 #include "queue/counted_allocator.h"
 #include "queue/deadlines.h"
@@ -70,8 +71,9 @@ struct TransientCounts {
 
 // How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
 enum class ReturnKind : std::uint8_t {
-  kFailed,    // basic.reject, or a closed channel or connection
-  kReturned,  // basic.nack or basic.recover
+  kFailed,       // basic.reject, or a closed channel or connection
+  kReturned,     // basic.nack or basic.recover
+  kUnprocessed,  // as kReturned, but no type of queue raises the delivery count
 };
 
 // One queue: ready and unacked messages, consumers and their credit, expiry and limits.
@@ -110,6 +112,7 @@ class MessageQueue {
     const QueueConsumer* consumer = consumers_.front();
     return consumer == nullptr || !consumer->no_ack ? nullptr : consumer->cookie;
   }
+  // REQUIRES: that consumer grants no credit.
   void relayed() {
     ++last_seq_;
     ++balance_.acknowledged;
@@ -155,6 +158,9 @@ class MessageQueue {
   std::uint64_t unacked_bytes(ConsumerId id) const;
   // How many unacked messages it may have; 0: any number. Call pump() after raising it.
   void set_prefetch(ConsumerId id, std::uint16_t count);
+  // For a consumer with grants_credit: see GrantedCredit::grant(). Call pump() afterwards.
+  void grant_credit(ConsumerId id, std::uint64_t total);
+  Supply supply_of(ConsumerId id) const;
 
   // Delivers ready messages, round robin among the consumers of the highest priority that have
   // credit, until none is left, no consumer can take one, or `budget` deliveries were made. True if
@@ -187,14 +193,14 @@ class MessageQueue {
   // Back to their places, marked redelivered; `seqs` in any order. Counts toward the delivery
   // limit. As in RabbitMQ, what is beyond the queue's length is dropped before a consumer may have
   // any. With delayed retries the messages are ready, but are not delivered until they are due.
-  void requeue(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
-               Effects* effects);
+  void requeue(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now, Effects* effects,
+               const Amendment* amendment = nullptr);
   // As requeue(), but the delivery count stays: the broker has interrupted the consumer.
   void release(std::span<const MessageSeq> seqs, Effects* effects);
   // A delivery that never left the broker: back to its place, flags as before.
   void undeliver(MessageSeq seq);
   // basic.reject or nack without requeue: dead-lettered or dropped.
-  void reject(MessageSeq seq, Effects* effects);
+  void reject(MessageSeq seq, Effects* effects, const Amendment* amendment = nullptr);
   // The broker will not pass this delivery on to its client. If that is `intended`, the message is
   // dropped. Otherwise a dead-letter exchange gets it as a rejected one.
   void give_up(MessageSeq seq, bool intended, Effects* effects);
@@ -465,6 +471,11 @@ class MessageQueue {
 
   // Adds to the entries of a page those that lie between them but are in memory.
   void add_loose_entries(const Page& page, MessageSeq after, std::vector<Entry>* entries) const;
+  // Returns when a requeued message may be delivered again, and notes that time in the entry.
+  std::optional<MonotonicMs> schedule_retry(Entry& entry, ReturnKind kind,
+                                            const Amendment* amendment, MonotonicMs now);
+  // `is_amended`: the stored copy differs in more than the count and the queue's own retry time.
+  void store_requeued(Entry& entry, bool is_amended, Effects* effects);
   // Returns an entry to the ready list. `due`: when it may be delivered again.
   void put_back(Entry entry, std::optional<MonotonicMs> due = std::nullopt);
 
@@ -485,7 +496,10 @@ class MessageQueue {
 
   bool needs_selection() const;
   void start_selection(MonotonicMs now);
-  void apply_selection_settings(bool groups_changed, MonotonicMs now);
+  // A consumer may have chosen the time of a retry before the restart, in a queue of any settings.
+  // True: the entry waits for such a time, and the queue has a selection from now on.
+  bool resume_chosen_wait(const Entry& entry, MonotonicMs now);
+  void apply_selection_settings(bool groups_changed, bool had_retries, MonotonicMs now);
   // Sorted by seq. Empty unless the queue has groups.
   Selection::Unacked unacked_in_groups() const;
   // Stands in for consumers_.next() in publish().

@@ -22,18 +22,29 @@ void MessageQueue::start_selection(MonotonicMs now) {
     if (at == unacked_.end() || at->second.consumer == HeldDeaths::kHolder) return nullptr;
     return &at->second.entry;
   };
-  selection_ = std::make_unique<Selection>(Selection::Parts{settings_, ready_, paged_, consumers_,
-                                                            last_seq_, field_reader_, find_unacked},
-                                           unacked_in_groups(), now);
+  selection_ =
+      std::make_unique<Selection>(Selection::Parts{settings_, ready_, paged_, consumers_, mark_,
+                                                   last_seq_, field_reader_, find_unacked},
+                                  unacked_in_groups(), now);
 }
 
-void MessageQueue::apply_selection_settings(bool groups_changed, MonotonicMs now) {
+bool MessageQueue::resume_chosen_wait(const Entry& entry, MonotonicMs now) {
+  if (selection_ || !mark_.maybe_delivered_before_start(entry.seq.value) ||
+      settings_.type == config::QueueType::kStream ||
+      read_chosen_retry_time(entry).value_or(now) <= now)
+    return false;
+  start_selection(now);
+  return true;
+}
+
+void MessageQueue::apply_selection_settings(bool groups_changed, bool had_retries,
+                                            MonotonicMs now) {
   if (!selection_) {
     if (needs_selection()) start_selection(now);
     return;
   }
   if (groups_changed) selection_->regroup(unacked_in_groups());
-  if (!has_retries(settings_)) selection_->cancel_retries();
+  if (had_retries && !has_retries(settings_)) selection_->cancel_retries();
   selection_->apply_limits();
 }
 

@@ -2,6 +2,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/base/assert.h"
 #include "queue/message_queue.h"
 
 // Settlements, expiry and changes of the settings of a queue.
@@ -10,6 +11,13 @@ namespace {
 
 // What the list of unacked messages may keep when there are few.
 constexpr std::size_t kUnackedRoom = 4096;
+
+void amend_entry(Entry& entry, const Amendment& amendment) {
+  MessageRef edited = amendment.edit ? amendment.edit(*entry.message) : nullptr;
+  if (edited == nullptr) return;
+  LEVERET_ASSERT(edited->body_size() == entry.message->body_size());
+  entry.message = std::move(edited);
+}
 
 }  // namespace
 
@@ -39,8 +47,9 @@ void MessageQueue::ack(MessageSeq seq, Effects* effects) {
   if (const auto unacked = take_unacked(seq)) acknowledge(unacked->entry, effects);
 }
 
-void MessageQueue::reject(MessageSeq seq, Effects* effects) {
-  if (const auto unacked = take_unacked(seq)) {
+void MessageQueue::reject(MessageSeq seq, Effects* effects, const Amendment* amendment) {
+  if (auto unacked = take_unacked(seq)) {
+    if (amendment != nullptr) amend_entry(unacked->entry, *amendment);
     discard(unacked->entry, DeadLetterReason::kRejected, effects);
   }
 }
@@ -56,31 +65,58 @@ void MessageQueue::give_up(MessageSeq seq, bool intended, Effects* effects) {
 }
 
 void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
-                           Effects* effects) {
+                           Effects* effects, const Amendment* amendment) {
+  const bool counts = kind == ReturnKind::kFailed ||
+                      (kind == ReturnKind::kReturned && !settings_.counts_only_failures);
+  bool groups_changed = false;
   for (MessageSeq seq : seqs) {
     auto unacked = take_unacked(seq);
     if (!unacked) continue;
     Entry entry = std::move(unacked->entry);
     entry.redelivered = true;
-    const bool counts = kind == ReturnKind::kFailed || !settings_.counts_only_failures;
+    if (amendment != nullptr) {
+      const Entry before = entry;
+      amend_entry(entry, *amendment);
+      groups_changed |= selection_ && !selection_->have_same_group(before, entry);
+    }
     if (counts) ++entry.delivery_count;
     if (counts && settings_.delivery_limit && *settings_.delivery_limit >= 0 &&
         entry.delivery_count > static_cast<std::uint64_t>(*settings_.delivery_limit)) {
       discard(entry, DeadLetterReason::kDeliveryLimit, effects);
       continue;
     }
-    std::optional<MonotonicMs> due;
-    if (selection_) {
-      const auto delay = retry_delay(settings_, kind == ReturnKind::kFailed, entry.delivery_count,
-                                     seq.value + static_cast<std::uint64_t>(now));
-      if (delay > 0) due = now + delay;
-      if (due && entry.appended) write_retry_time(entry, *due);
-    }
-    // Its count must survive, too.
-    if (settings_.uses_delivery_count() && entry.appended) paged_.store_return(entry, effects);
+    const std::optional<MonotonicMs> due = schedule_retry(entry, kind, amendment, now);
+    if (entry.appended) store_requeued(entry, amendment != nullptr, effects);
     put_back(std::move(entry), due);
   }
+  if (groups_changed) selection_->regroup(unacked_in_groups());
   enforce_limits(effects);
+}
+
+std::optional<MonotonicMs> MessageQueue::schedule_retry(Entry& entry, ReturnKind kind,
+                                                        const Amendment* amendment,
+                                                        MonotonicMs now) {
+  if (amendment != nullptr && amendment->retry_at) {
+    if (*amendment->retry_at <= now) return std::nullopt;
+    const MonotonicMs due = std::min(*amendment->retry_at, now + kRetryDelayMax);
+    start_selection(now);
+    write_chosen_retry_time(entry, due);
+    return due;
+  }
+  if (!selection_) return std::nullopt;
+  const auto delay = retry_delay(settings_, kind == ReturnKind::kFailed, entry.delivery_count,
+                                 entry.seq.value + static_cast<std::uint64_t>(now));
+  if (delay <= 0) return std::nullopt;
+  if (entry.appended) write_retry_time(entry, now + delay);
+  return now + delay;
+}
+
+void MessageQueue::store_requeued(Entry& entry, bool is_amended, Effects* effects) {
+  // On a full disk the amendment stays in memory, because a stuck journal would stop all consumers.
+  if (is_amended &&
+      (dead_letter_space_ == nullptr || dead_letter_space_->reserve(memory_of(*entry.message))))
+    return paged_.append_again(entry, effects);
+  if (settings_.uses_delivery_count()) paged_.store_return(entry, effects);
 }
 
 void MessageQueue::put_back(Entry entry, std::optional<MonotonicMs> due) {
@@ -117,12 +153,13 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   const bool groups_changed = settings.group_by != settings_.group_by ||
                               settings.groups_take_turns() != settings_.groups_take_turns();
   const bool deduplication_changed = settings.deduplicates != settings_.deduplicates;
+  const bool had_retries = has_retries(settings_);
   settings_ = settings;
   consumers_.set_queue_paused(settings_.paused);
   if (settings_.paused) held_back_ = false;
   apply_deduplication();
   if (deduplication_changed) paged_.start_survey(effects);
-  apply_selection_settings(groups_changed, now);
+  apply_selection_settings(groups_changed, had_retries, now);
   if (ttl_changed) {
     deadlines_.clear();
     paged_.review_deadlines();

@@ -64,7 +64,8 @@ void MessageQueue::visit_transient(PageReader& reader,
       return visit(letter.entry);
     }
     entry.redelivered |= unacked_.contains(entry.seq.value);
-    if (const auto due = selection_ ? selection_->retry_of(entry.seq) : std::nullopt)
+    if (const auto due = selection_ ? selection_->retry_of(entry.seq) : std::nullopt;
+        due && !read_chosen_retry_time(entry))
       write_retry_time(entry, *due);
     return visit(entry);
   };

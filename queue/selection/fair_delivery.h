@@ -45,6 +45,7 @@ class FairDelivery {
   // The message that a search has last waited for. It must stay in memory once it is there.
   std::optional<MessagePlace> awaited() const { return awaited_; }
 
+  bool has_more_for(const ConsumerGroup& consumers) const;
   bool is_behind() const;
   bool lags() const;
   // Whether a group offers a message that every active consumer's rule has refused.
@@ -54,7 +55,6 @@ class FairDelivery {
   bool has_indexed_all() const;
   // Rules that have passed the group's ticket must look at it again.
   void offer_again(const GroupTurns::Group& group);
-  bool has_more_for(const ConsumerGroup& consumers) const;
   // Lists the consumers with credit in takers_, and returns whether there are any.
   bool list_takers();
   // The ticket up to which all takers have refused the offers of this level.

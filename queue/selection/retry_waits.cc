@@ -11,30 +11,36 @@ namespace leveret::queue {
 namespace {
 
 constexpr std::string_view kRetryTimeHeader = "x-leveret-retry-at";
-// A hundred years. Sums and products of such times do not overflow.
-constexpr MonotonicMs kRetryDelayMax = MonotonicMs{100} * 365 * 86'400'000;
+// Added to the header's value if a consumer has chosen the time.
+constexpr std::int64_t kChosenRetryMark = std::int64_t{1} << 44;
+static_assert(4 * kRetryDelayMax < kChosenRetryMark);
 
 // The header's value is the time since the publish, times two. It is odd if the message had no
 // header table, so that the table can be removed with the header.
 struct RetryTime {
   MonotonicMs since_publish = 0;
   bool added_table = false;
+  bool is_chosen = false;
 };
 
 std::optional<RetryTime> find_retry_time(protocol::FieldTable headers) {
   const std::int64_t value = headers.integer_or(kRetryTimeHeader, -1);
   if (value < 0) return std::nullopt;
+  if (value / kChosenRetryMark == 1)
+    return RetryTime{(value - kChosenRetryMark) / 2, value % 2 != 0, /*is_chosen=*/true};
   return RetryTime{std::min(value / 2, 2 * kRetryDelayMax), value % 2 != 0};
 }
 
 // Copies the message with this retry time in place of its own.
-MessageRef replace_retry_time(const Message& message, std::optional<MonotonicMs> since_publish) {
+MessageRef replace_retry_time(const Message& message, std::optional<MonotonicMs> since_publish,
+                              std::int64_t mark = 0) {
   MessageEditor editor(message);
   const auto before = find_retry_time(editor.header_table());
   const bool added_table = before ? before->added_table : !editor.headers;
   protocol::FieldTableBuilder table;
   table.copy_without(editor.header_table(), {kRetryTimeHeader});
-  if (since_publish) table.int64(kRetryTimeHeader, 2 * *since_publish + (added_table ? 1 : 0));
+  if (since_publish)
+    table.int64(kRetryTimeHeader, mark + 2 * *since_publish + (added_table ? 1 : 0));
   editor.headers = protocol::FieldTable(table.bytes());
   if (table.bytes().empty() && added_table) editor.headers.reset();
   return editor.build({.verified_sender = message.has_verified_sender()});
@@ -81,6 +87,17 @@ void write_retry_time(Entry& entry, MonotonicMs due) {
 std::optional<MonotonicMs> read_retry_time(const Entry& entry) {
   const auto time = find_retry_time(headers_of(*entry.message));
   if (!time) return std::nullopt;
+  return entry.published_at + time->since_publish;
+}
+
+void write_chosen_retry_time(Entry& entry, MonotonicMs due) {
+  entry.message = replace_retry_time(
+      *entry.message, std::max<MonotonicMs>(due - entry.published_at, 0), kChosenRetryMark);
+}
+
+std::optional<MonotonicMs> read_chosen_retry_time(const Entry& entry) {
+  const auto time = find_retry_time(headers_of(*entry.message));
+  if (!time || !time->is_chosen) return std::nullopt;
   return entry.published_at + time->since_publish;
 }
 

@@ -10,6 +10,9 @@
 
 namespace leveret::queue {
 
+// A hundred years. Sums and products of such times do not overflow.
+inline constexpr MonotonicMs kRetryDelayMax = MonotonicMs{100} * 365 * 86'400'000;
+
 inline bool has_retries(const config::QueueSettings& settings) {
   return settings.retry_type.value_or(config::RetryType::kDisabled) !=
              config::RetryType::kDisabled &&
@@ -28,6 +31,9 @@ MonotonicMs longest_retry_delay(const config::QueueSettings& settings);
 // and replicas like the rest of the message. store/LOG_FORMAT.md describes the header.
 void write_retry_time(Entry& entry, MonotonicMs due);
 std::optional<MonotonicMs> read_retry_time(const Entry& entry);
+// The same for a time that a consumer has chosen, which holds whatever the queue's settings are.
+void write_chosen_retry_time(Entry& entry, MonotonicMs due);
+std::optional<MonotonicMs> read_chosen_retry_time(const Entry& entry);
 // Returns the message as it was published.
 MessageRef without_retry_time(const MessageRef& message);
 

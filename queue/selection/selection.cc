@@ -51,6 +51,17 @@ void Selection::regroup(const Unacked& unacked) {
   restart_scans();
 }
 
+bool Selection::have_same_group(const Entry& before, const Entry& after) {
+  // The fields are remembered by seq, which both versions share.
+  fields_ = nullptr;
+  if (!group_field_) return true;
+  const std::optional<GroupKey> key = key_of(before);
+  fields_ = nullptr;
+  const bool is_same = key == key_of(after);
+  fields_ = nullptr;
+  return is_same;
+}
+
 void Selection::apply_limits() {
   if (fair_) fair_->turns().set_limit(*parts_.settings.group_concurrency);
   pace_.set_rate(parts_.settings.delivery_rate);
@@ -335,11 +346,15 @@ bool Selection::add_to_group(const Entry& entry) {
 }
 
 void Selection::note_restored(const Entry& entry, MonotonicMs now) {
-  if (!entry.redelivered || !has_retries(parts_.settings) || waits_.contains(entry.seq.value))
-    return;
+  if (!entry.redelivered || waits_cancelled_ || waits_.contains(entry.seq.value)) return;
+  if (parts_.mark.maybe_delivered_before_start(entry.seq.value)) {
+    const MonotonicMs chosen = read_chosen_retry_time(entry).value_or(now);
+    if (chosen > now) return waits_.add(place_of(entry), chosen);
+  }
+  if (!has_retries(parts_.settings)) return;
   // The limit allows for a changed policy, a clock that was set back, and a publisher's own header.
   const MonotonicMs latest = started_at_ + longest_retry_delay(parts_.settings);
-  if (now >= latest || waits_cancelled_) return;
+  if (now >= latest) return;
   const MonotonicMs due = std::min(read_retry_time(entry).value_or(now), latest);
   if (due > now) waits_.add(place_of(entry), due);
 }
@@ -476,6 +491,13 @@ bool Selection::shared_is_behind() const {
 
 bool Selection::lags() const {
   return fair_ ? fair_->lags() : lags_;
+}
+
+bool Selection::has_more_for(const ConsumerGroup& consumers) const {
+  if (pace_.is_waiting()) return false;
+  if (fair_) return fair_->has_more_for(consumers);
+  if (!consumers.sharing.is_on) return !consumers.scan.has_seen_all(parts_.last_seq);
+  return consumers.scan.notes() > 0 || !scans_->shared()->has_seen_all(parts_.last_seq);
 }
 
 bool Selection::is_behind() const {

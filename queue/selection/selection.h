@@ -11,6 +11,7 @@
 
 #include "config/model/arguments.h"
 #include "queue/consumer_set.h"
+#include "queue/delivery_mark.h"
 #include "queue/effects.h"
 #include "queue/paged_messages.h"
 #include "queue/ready_list.h"
@@ -59,6 +60,7 @@ class Selection {
     ReadyList& ready;
     PagedMessages& paged;
     ConsumerSet& consumers;
+    const DeliveryMark& mark;
     const std::uint64_t& last_seq;
     FieldReader* reader;  // May be null if the queue has neither selectors nor groups.
     std::function<const Entry*(std::uint64_t seq)> find_unacked;  // Null: it is not unacked.
@@ -73,6 +75,8 @@ class Selection {
 
   // Must be called after group_by or groups_take_turns() has changed.
   void regroup(const Unacked& unacked);
+  // For two versions of one message. If this is false, regroup() must follow.
+  bool have_same_group(const Entry& before, const Entry& after);
   // Must be called after group_concurrency or delivery_rate has changed.
   void apply_limits();
   // Ends all waits for retries.
@@ -107,7 +111,10 @@ class Selection {
   MonotonicMs next_wait_end() const;
   std::optional<MonotonicMs> retry_of(MessageSeq seq) const { return waits_.due_of(seq.value); }
   void end_waits(MonotonicMs now);
+  std::uint64_t delayed() const { return waits_.size(); }
 
+  // Whether a search may find something for these consumers, once they have credit.
+  bool has_more_for(const ConsumerGroup& consumers) const;
   // Whether a consumer with credit has not looked at every message.
   bool is_behind() const;
   // The same for all consumers, as of the last search or offer.

@@ -110,6 +110,20 @@ void Readers::set_paused(ConsumerId id, bool paused) {
   schedule(reader);
 }
 
+void Readers::grant_credit(ConsumerId id, std::uint64_t total, Offset end) {
+  Reader& reader = *find(id.value);
+  reader.credit.grant(total);
+  reader.end_at_grant = end;
+  schedule(reader);
+}
+
+Supply Readers::supply_of(ConsumerId id, Offset end) {
+  const Reader& reader = *find(id.value);
+  const Offset position = std::max(reader.wanted.offset, log_.begin());
+  if (!reader.active || position >= end) return {};
+  return {end - position, reader.has_credit() && position < reader.end_at_grant};
+}
+
 void Readers::settle(MessageSeq seq, bool done) {
   Reader* reader = find(seq.value >> kStreamOffsetBits);
   if (reader == nullptr || reader->unacked == 0) return;
@@ -247,6 +261,11 @@ bool Readers::next(std::size_t* budget, Effect* delivery) {
     delivery->seq = MessageSeq(kStreamSeq | reader->id.value << kStreamOffsetBits |
                                item.offset % (1ULL << kStreamOffsetBits));
     if (delivery->withheld) return true;
+    delivery->no_ack = reader->spec.no_ack;
+    if (reader->spec.grants_credit) {
+      reader->credit.use();
+      if (delivery->no_ack) return true;
+    }
     ++reader->unacked;
     if (reader->resumes())
       reader->unacked_offsets.insert(reader->unacked_offsets.end(), item.offset);
@@ -258,8 +277,9 @@ bool Readers::next(std::size_t* budget, Effect* delivery) {
 std::vector<Readers::Progress> Readers::progress() const {
   std::vector<Progress> all;
   for (const auto& [key, it] : readers_) {
-    if (!it->removed)
-      all.push_back({it->id, std::max(it->wanted.offset, log_.begin()), it->unacked, it->active});
+    if (it->removed) continue;
+    all.push_back({it->id, std::max(it->wanted.offset, log_.begin()), it->unacked, it->active});
+    if (it->spec.grants_credit) all.back().credit = it->credit.left();
   }
   std::sort(all.begin(), all.end(),
             [](const Progress& a, const Progress& b) { return a.id < b.id; });

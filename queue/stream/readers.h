@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -45,6 +46,7 @@ class Readers {
     Offset next = 0;
     std::uint32_t unacked = 0;
     bool active = false;
+    std::optional<std::uint32_t> credit = {};  // Empty: the consumer grants none.
   };
 
   // `share` chooses the active member of each group. Streams with consecutive values choose
@@ -57,6 +59,10 @@ class Readers {
   // The consumer's unacked deliveries may still be settled afterwards.
   void remove(ConsumerId id);
   void set_paused(ConsumerId id, bool paused);
+  // For a consumer with grants_credit: see GrantedCredit::grant(). `end` is as for add(). A drain
+  // waits for the messages before it, and not for those that are published later.
+  void grant_credit(ConsumerId id, std::uint64_t total, Offset end);
+  Supply supply_of(ConsumerId id, Offset end);
   // Returns credit to the consumer. If `done` is false, the consumer goes back to that message.
   void settle(MessageSeq seq, bool done);
   // Whether that delivery went to a consumer whose position is stored under its tag.
@@ -79,6 +85,9 @@ class Readers {
   const Positions& positions();
 
  private:
+  // Each unacked delivery takes memory in its channel, whatever the granted credit allows.
+  static constexpr std::uint32_t kUnackedMax = 1 << 20;
+
   struct Reader : Terms {
     ConsumerId id = {};
     Wanted wanted = {};
@@ -86,6 +95,8 @@ class Readers {
     std::size_t at = 0;  // The position of the next item in `chunk`, in bytes.
     std::uint32_t unacked = 0;
     std::multiset<Offset> unacked_offsets = {};  // Only a consumer that resumes records these.
+    GrantedCredit credit = {};
+    Offset end_at_grant = 0;
     bool paused = false;
     bool removed = false;
     bool active = true;
@@ -93,7 +104,10 @@ class Readers {
     bool scheduled = false;
 
     bool resumes() const { return reading.start == config::StreamReading::Start::kResume; }
-    bool may_take() const { return active && !paused && !removed && unacked < spec.prefetch; }
+    bool has_credit() const {
+      return unacked < spec.prefetch || (credit.left() > 0 && unacked < kUnackedMax);
+    }
+    bool may_take() const { return active && !paused && !removed && has_credit(); }
   };
   struct Group {
     std::vector<Reader*> members;

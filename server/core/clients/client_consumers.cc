@@ -181,6 +181,10 @@ void ClientConsumers::set_paused(const ClientConsumer& consumer, bool paused) co
   });
 }
 
+void ClientConsumers::grant_credit(const ClientConsumer& consumer, const CreditGrant& grant) const {
+  connection_.loop().tell(consumer.queue.loop, GrantMail{consumer.queue, consumer.id, grant});
+}
+
 ClientConsumer* ClientConsumers::find(std::string_view tag) const {
   if (by_key_.empty()) return nullptr;
   if (ClientConsumer* first = by_key_.begin()->second.get(); first->tag == tag) return first;
@@ -289,13 +293,25 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
 
 // Settlements.
 
+void ClientConsumers::settle_amended(Kind kind, const Entries& entries,
+                                     const queue::Amendment& amendment) const {
+  std::map<QueueId, std::vector<MessageSeq>> by_queue;
+  for (const Entry& entry : entries) by_queue[entry.queue].push_back(entry.seq);
+  for (auto& [queue, of_queue] : by_queue) {
+    tell_queue(connection_.loop(), queue,
+               [kind, seqs = std::move(of_queue), amendment](QueueHost& host) {
+                 host.settle_amended(kind, seqs, amendment);
+               });
+  }
+}
+
 void ClientConsumers::when_settled(const QueueId& queue, const std::function<void()>& then) {
   // On a full disk the answer comes only when somebody frees space.
   if (store_is_full(connection_.loop())) return then();
   connection_.fence({queue.loop}, then);
 }
 
-void ClientConsumers::requeue(ConsumerKey key) {
+void ClientConsumers::requeue(ConsumerKey key, Kind kind) {
   std::vector<std::uint64_t> tags;
   unacked_.find_oldest([&](const Entry& entry) {
     if (entry.consumer == key) tags.push_back(entry.tag);
@@ -303,7 +319,7 @@ void ClientConsumers::requeue(ConsumerKey key) {
   });
   Entries entries;
   for (const std::uint64_t tag : tags) unacked_.take(tag, &entries);
-  settle(Kind::kRequeue, entries);
+  settle(kind, entries);
 }
 
 void ClientConsumers::return_all(Connection::LoopSet* loops, bool blameless) {

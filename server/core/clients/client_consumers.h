@@ -23,6 +23,8 @@ namespace leveret::server {
 struct ClientConsumer : ConsumerState, Receiver {
   // False: the consumer has no room, and the message goes back to its queue.
   virtual bool take(const DeliverMail& mail) = 0;
+  // See ClientConsumers::grant_credit().
+  virtual void on_supply(const SupplyMail& /*mail*/) {}
 
   bool only_takes_mail = false;                    // even from a queue on the same loop
   bool is_limited = true;                          // by limits.consumers_per_channel
@@ -76,6 +78,8 @@ class ClientConsumers {
   void remove(ConsumerKey key);
   // For a limit that the protocol applies to several consumers together.
   void set_paused(const ClientConsumer& consumer, bool paused) const;
+  // For a started consumer with terms.grants_credit. Deliveries and answers come after the call.
+  void grant_credit(const ClientConsumer& consumer, const CreditGrant& grant) const;
   // `queue_timeout_ms`: see QueueHost::ack_timeout_ms().
   void set_ack_timeout(ConsumerKey key, std::int64_t queue_timeout_ms);
 
@@ -91,6 +95,7 @@ class ClientConsumers {
   // Deliveries. A queue may be in the middle of a command, except for get().
 
   std::uint64_t next_tag() { return ++last_tag_; }
+  std::uint64_t last_tag() const { return last_tag_; }
   // Counts a delivery to a consumer, and keeps it if it needs an ack. Returns its tag.
   [[gnu::always_inline]] std::uint64_t record(const Entry& delivery, bool no_ack,
                                               bool redelivered) {
@@ -127,10 +132,12 @@ class ClientConsumers {
     if (kind == Kind::kAck) counts_[Count::kAck] += entries.size();
     settle_deliveries(connection_.loop(), kind, entries);
   }
+  // As settle(), for a requeue or a rejection that changes the messages.
+  void settle_amended(Kind kind, const Entries& entries, const queue::Amendment& amendment) const;
   // Calls then() when the queue has handled the settlements so far, and their dead letters.
   void when_settled(const QueueId& queue, const std::function<void()>& then);
   // Requeues the deliveries of one cancelled consumer.
-  void requeue(ConsumerKey key);
+  void requeue(ConsumerKey key, Kind kind = Kind::kRequeue);
   // The channel ends, after cancel_all(). `blameless`: no delivery limit counts the returns.
   void return_all(Connection::LoopSet* loops, bool blameless = false);
 

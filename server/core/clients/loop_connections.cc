@@ -67,6 +67,11 @@ void LoopConnections::take_mail() {
   loop_.on_mail<CancelMail>([this](const CancelMail& mail) {
     if (Connection* connection = find(mail.to.connection)) connection->on_consumer_cancelled(mail);
   });
+  loop_.on_mail<SupplyMail>([this](const SupplyMail& mail) {
+    const ClientConsumers* consumers = find_consumers(loop_, mail.to);
+    if (consumers == nullptr) return;
+    if (ClientConsumer* consumer = consumers->find(mail.consumer)) consumer->on_supply(mail);
+  });
   loop_.on_mail<AckTimeoutMail>([this](const AckTimeoutMail& mail) {
     if (ClientConsumers* consumers = find_consumers(loop_, mail.to))
       consumers->set_ack_timeout(mail.consumer, mail.timeout_ms);

@@ -49,6 +49,27 @@ bool UnackedDeliveries::take_up_to(std::uint64_t tag, std::vector<Entry>* out) {
   return true;
 }
 
+void UnackedDeliveries::take_range(std::uint64_t first, std::uint64_t last,
+                                   std::vector<Entry>* out) {
+  if (empty()) return;
+  auto at = entries_->begin();
+  if (at->tag < first) at = std::ranges::lower_bound(*entries_, first, {}, &Entry::tag);
+  for (; at != entries_->end() && at->tag <= last; ++at) {
+    if (at->settled) {
+      ++skipped_;
+      continue;
+    }
+    out->push_back(*at);
+    at->settled = true;
+    --alive_;
+  }
+  if (skipped_ > entries_->size()) {
+    skipped_ = 0;
+    std::erase_if(*entries_, [](const Entry& entry) { return entry.settled; });
+  }
+  drop_settled();
+}
+
 void UnackedDeliveries::take_all(std::vector<Entry>* out) {
   if (empty()) return;
   for (const Entry& entry : *entries_) {

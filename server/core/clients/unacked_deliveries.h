@@ -40,6 +40,9 @@ class UnackedDeliveries {
   // Every unsettled entry up to `tag`; all of them for tag 0. False: `tag` itself is not 0 and not
   // outstanding, which RabbitMQ refuses for multiple, too.
   bool take_up_to(std::uint64_t tag, std::vector<Entry>* out);
+  // Every unsettled entry from `first` up to and including `last`. Tags without an entry cost
+  // nothing.
+  void take_range(std::uint64_t first, std::uint64_t last, std::vector<Entry>* out);
   void take_all(std::vector<Entry>* out);
   // Entries taken before are outstanding again (a rollback).
   void put_back(std::vector<Entry> entries);
@@ -65,6 +68,7 @@ class UnackedDeliveries {
   // Made for the first entry, because even an empty deque allocates a block.
   std::unique_ptr<Entries> entries_;
   std::size_t alive_ = 0;
+  std::size_t skipped_ = 0;  // Marks that take_range() has passed since it last removed them.
 };
 
 }  // namespace leveret::server

@@ -15,7 +15,7 @@ namespace leveret::server {
 // Why a consumer is paused. Several reasons can apply at once, so each is a bit.
 enum PauseReason : std::uint8_t {
   kPausedByOutput = 1,    // Its socket has unsent bytes.
-  kPausedByPrefetch = 2,  // Its channel has reached the global prefetch limit.
+  kPausedByPrefetch = 2,  // Its channel is at the global prefetch limit, or its window is shut.
   kPausedByWindow = 4,    // Too many bytes are in flight to its loop.
   kPausedByMemory = 8,    // Memory is low, and the consumer has many unacked bytes.
 };

@@ -199,6 +199,7 @@ void ConsumerDispatcher::resume(ConsumerId id, PauseReason reason) {
   ConsumerLink* link = find_link(id);
   if (link == nullptr || (link->paused & reason) == 0) return;
   link->paused &= static_cast<std::uint8_t>(~reason);
+  if (link->awaits_answer) queues_of(loop_).mark_dirty(host_);
   if (link->paused == 0) on_resumed(id, reason);
 }
 
@@ -208,6 +209,39 @@ void ConsumerDispatcher::return_window(ConsumerId id, std::uint64_t bytes) {
   if (link == nullptr) return;
   link->bytes_in_flight -= std::min(bytes, link->bytes_in_flight);
   if (link->bytes_in_flight < kWindowBytes) resume(id, kPausedByWindow);
+}
+
+void ConsumerDispatcher::grant_credit(ConsumerId id, const CreditGrant& grant) {
+  loop_.assert_home();
+  ConsumerLink* link = find_link(id);
+  if (link == nullptr) return;
+  link->grant = grant;
+  set_credit(id, grant.total);
+  if (grant.drain || grant.wants_answer || (grant.number == 1 && is_single_active(id).has_value()))
+    schedule_answer(*link);
+  queues_of(loop_).mark_dirty(host_);
+}
+
+void ConsumerDispatcher::schedule_answer(ConsumerLink& link) {
+  loop_.assert_home();
+  if (!std::exchange(link.awaits_answer, true)) awaiting_answer_.push_back(link.id);
+}
+
+void ConsumerDispatcher::send_due_answers() {
+  std::erase_if(awaiting_answer_, [this](ConsumerId id) {
+    ConsumerLink* link = find_link(id);
+    if (link == nullptr) return true;
+    const queue::Supply supply = supply_of(id);
+    if (link->grant.drain) {
+      // A pause for memory ends with settlements, which the client may send only after the drain.
+      if (supply.has_more && (link->paused & kPausedByMemory) == 0) return false;
+      set_credit(id, 0);
+    }
+    link->awaits_answer = false;
+    loop_.send(link->to.loop, SupplyMail{link->to, link->key, link->grant.number, supply.available,
+                                         is_single_active(id)});
+    return true;
+  });
 }
 
 void ConsumerDispatcher::announce_ack_timeout() {

@@ -7,7 +7,9 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <vector>
 
+#include "queue/amendment.h"
 #include "queue/effects.h"
 #include "server/core/queues/consumer.h"
 #include "server/core/queues/queue_state.h"
@@ -28,6 +30,8 @@ struct ConsumerLink : Consumer {
   bool memory_pause_logged = false;
   // While the vhost has tracing, `local` points to this, on whichever loop the consumer is.
   std::unique_ptr<Receiver> tracer = {};
+  CreditGrant grant = {};  // The last one.
+  bool awaits_answer = false;
 };
 
 // Serves the consumers of one queue or stream.
@@ -65,6 +69,8 @@ class ConsumerDispatcher {
   void resume(ConsumerId id, PauseReason reason);
   // So many bytes of deliveries have arrived on the consumer's loop.
   void return_window(ConsumerId id, std::uint64_t bytes);
+  // The deliveries and the answer follow with the next pump().
+  void grant_credit(ConsumerId id, const CreditGrant& grant);
   // Sends QueueHost::ack_timeout_ms() to the consumers' channels, which enforce it.
   void announce_ack_timeout();
   // Must be called when the flag `tracing` of the vhost has changed.
@@ -75,6 +81,11 @@ class ConsumerDispatcher {
   // Makes about `budget` deliveries at most. Returns true if it stopped because of the budget.
   virtual bool pump(std::size_t budget) = 0;
   virtual void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) = 0;
+  // As settle(), for a requeue or a rejection. The messages of a stream never change.
+  virtual void settle_amended(SettleMail::Kind kind, std::span<const MessageSeq> seqs,
+                              const queue::Amendment& /*amendment*/) {
+    settle(kind, seqs);
+  }
   // Sets the global prefetch limit of the consumer's channel; 0 means no limit. Without it, the
   // queue could send messages that the channel has to give back.
   virtual void set_global_prefetch(ConsumerId id, std::uint16_t count) = 0;
@@ -102,6 +113,13 @@ class ConsumerDispatcher {
   // Counts a kDeliver effect and passes it to its consumer. May move the message out of the effect.
   void send(queue::Effect& delivery);
   void announce_cancel(const ConsumerLink& link);
+  // The consumer gets a SupplyMail after the next pump(), or when its drain ends.
+  void schedule_answer(ConsumerLink& link);
+  // Must be called at the end of pump().
+  void answer_grants() {
+    if (!awaiting_answer_.empty()) [[unlikely]]
+      send_due_answers();
+  }
 
   Loop& loop_;
   QueueHost& host_;
@@ -124,17 +142,23 @@ class ConsumerDispatcher {
   // `reason` was the consumer's last reason to pause.
   virtual void on_resumed(ConsumerId id, PauseReason reason) = 0;
   virtual void report_details(QueueState* state) = 0;
+  virtual void set_credit(ConsumerId id, std::uint64_t total) = 0;
+  virtual queue::Supply supply_of(ConsumerId id) const = 0;
+  // See SupplyMail::active.
+  virtual std::optional<bool> is_single_active(ConsumerId /*id*/) const { return std::nullopt; }
 
   ConsumerId add_link(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch);
 
   void set_tracing(ConsumerLink& link, bool on);
   void send_by_mail(ConsumerLink& link, const queue::Effect& delivery, queue::MessageRef&& message);
+  void send_due_answers();
   void log_rule_warnings(const Consumer& consumer);
 
   // The hash of its text. Workers that share a rule, or that reconnect, cause one warning.
   std::size_t last_warned_rule_ = 0;
   Links links_;
-  std::shared_ptr<InnerConsumer> inner_;  // If set, it has the only link.
+  std::vector<ConsumerId> awaiting_answer_;  // Some may have been cancelled.
+  std::shared_ptr<InnerConsumer> inner_;     // If set, it has the only link.
 };
 
 }  // namespace leveret::server

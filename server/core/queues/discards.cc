@@ -82,6 +82,8 @@ void discard(const VhostView& vhost, std::string_view exchange, const Discard& w
 
 void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what) {
   tell_queue(loop, queue, [what](QueueHost& host) {
+    // A stream still has the message.
+    if (host.stream() != nullptr) return;
     host.core().count_as_discarded(what.count);
     discard(host, what);
   });

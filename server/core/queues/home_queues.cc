@@ -37,6 +37,9 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
   loop.on_mail<CreditMail>([this](const CreditMail& mail) {
     if (QueueHost* host = find(mail.queue)) host->return_window(mail.consumer, mail.bytes);
   });
+  loop.on_mail<GrantMail>([this](const GrantMail& mail) {
+    if (QueueHost* host = find(mail.queue)) host->grant_credit(mail.consumer, mail.grant);
+  });
   loop.at(Step::kDeliver, [this] {
     deliver();
     waiting_queues_.admit();

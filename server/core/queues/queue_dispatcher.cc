@@ -29,6 +29,13 @@ std::optional<protocol::AmqpError> read_selector(const QueueIdentity& queue,
   return error;
 }
 
+queue::ReturnKind return_kind_of(SettleMail::Kind kind) {
+  using Kind = SettleMail::Kind;
+  if (kind == Kind::kFail || kind == Kind::kRequeue) return queue::ReturnKind::kFailed;
+  return kind == Kind::kUnprocessed ? queue::ReturnKind::kUnprocessed
+                                    : queue::ReturnKind::kReturned;
+}
+
 }  // namespace
 
 QueueDispatcher::QueueDispatcher(Loop& loop, QueueHost& host)
@@ -62,12 +69,24 @@ void QueueDispatcher::remove_consumer(const ConsumerLink& link, queue::Effects* 
   if ((link.paused & kPausedByMemory) != 0) --paused_by_memory_;
   if (core_.settings().single_active_consumer && !link.terms.no_ack && link.bytes_in_flight > 0)
     begin_handover(link.to.loop);
+  const bool was_active = is_single_active(link.id).value_or(false);
   core_.remove_consumer(link.id, loop_.now(), effects);
+  if (!was_active || core_.consumers().empty()) return;
+  ConsumerLink& successor = *find_link(core_.consumers().all().front()->id);
+  if (successor.grant.number > 0) schedule_answer(successor);
+}
+
+std::optional<bool> QueueDispatcher::is_single_active(ConsumerId id) const {
+  const queue::ConsumerSet& consumers = core_.consumers();
+  if (!consumers.has_single_active()) return std::nullopt;
+  return !consumers.empty() && consumers.all().front()->id == id;
 }
 
 bool QueueDispatcher::pump(std::size_t budget) {
   loop_.assert_home();
-  return host_.pump_core(budget);
+  const bool has_more = host_.pump_core(budget);
+  answer_grants();
+  return has_more;
 }
 
 void QueueDispatcher::deliver(queue::Effect& delivery) {
@@ -102,11 +121,10 @@ void QueueDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> 
       break;
     case SettleMail::Kind::kNack:
     case SettleMail::Kind::kRecover:
-      core_.requeue(seqs, queue::ReturnKind::kReturned, loop_.now(), effects.get());
-      break;
+    case SettleMail::Kind::kUnprocessed:
     case SettleMail::Kind::kFail:
     case SettleMail::Kind::kRequeue:
-      core_.requeue(seqs, queue::ReturnKind::kFailed, loop_.now(), effects.get());
+      core_.requeue(seqs, return_kind_of(kind), loop_.now(), effects.get());
       break;
     case SettleMail::Kind::kRelease:
       core_.release(seqs, effects.get());
@@ -122,6 +140,20 @@ void QueueDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> 
   // that follows an ack therefore does not prevent the next delivery.
   if (kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject)
     host_.pump_core(seqs.size());
+  queues_of(loop_).mark_dirty(host_);
+}
+
+void QueueDispatcher::settle_amended(SettleMail::Kind kind, std::span<const MessageSeq> seqs,
+                                     const queue::Amendment& amendment) {
+  loop_.assert_home();
+  EffectsLease effects(loop_);
+  if (kind == SettleMail::Kind::kReject) {
+    for (MessageSeq seq : seqs) core_.reject(seq, effects.get(), &amendment);
+  } else {
+    core_.requeue(seqs, return_kind_of(kind), loop_.now(), effects.get(), &amendment);
+  }
+  host_.execute(*effects);
+  review_memory_pauses();
   queues_of(loop_).mark_dirty(host_);
 }
 
@@ -177,6 +209,8 @@ void QueueDispatcher::report_details(QueueState* state) {
   if (core_.settings().single_active_consumer) state->active_tag = oldest.tag;
   for (const auto& consumer : core_.consumers().all()) {
     state->unacked_by_consumer.emplace_back(consumer->id, consumer->unacked);
+    if (consumer->grants_credit)
+      state->credit_by_consumer.emplace_back(consumer->id, consumer->credit.left());
   }
 }
 

@@ -28,6 +28,8 @@ class QueueDispatcher final : public ConsumerDispatcher {
 
   bool pump(std::size_t budget) override;
   void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) override;
+  void settle_amended(SettleMail::Kind kind, std::span<const MessageSeq> seqs,
+                      const queue::Amendment& amendment) override;
   void set_global_prefetch(ConsumerId id, std::uint16_t count) override;
   void on_lease_changed() override { update_hold(); }
   void review_memory_pauses() override {
@@ -44,6 +46,9 @@ class QueueDispatcher final : public ConsumerDispatcher {
   void on_paused(ConsumerId id) override { core_.pause_consumer(id); }
   void on_resumed(ConsumerId id, PauseReason reason) override;
   void report_details(QueueState* state) override;
+  void set_credit(ConsumerId id, std::uint64_t total) override { core_.grant_credit(id, total); }
+  queue::Supply supply_of(ConsumerId id) const override { return core_.supply_of(id); }
+  std::optional<bool> is_single_active(ConsumerId id) const override;
   // Logs each reason for which groups do not keep their order, once for the queue.
   void warn_about_groups(const queue::SelectionCounts& counts);
 

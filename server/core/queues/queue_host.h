@@ -108,6 +108,9 @@ class QueueHost final : public queue::store::StoredQueue {
     dispatcher_->set_global_prefetch(id, count);
   }
   void return_window(ConsumerId id, std::uint64_t bytes) { dispatcher_->return_window(id, bytes); }
+  void grant_credit(ConsumerId id, const CreditGrant& grant) {
+    dispatcher_->grant_credit(id, grant);
+  }
   void set_tracing(bool on) { dispatcher_->set_tracing(on); }
   void on_lease_changed() { dispatcher_->on_lease_changed(); }
   void feed_starved() { dispatcher_->review_memory_pauses(); }
@@ -117,6 +120,10 @@ class QueueHost final : public queue::store::StoredQueue {
     return dispatcher_->pump(budget);
   }
   void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs);
+  void settle_amended(SettleMail::Kind kind, std::span<const MessageSeq> seqs,
+                      const queue::Amendment& amendment) {
+    dispatcher_->settle_amended(kind, seqs, amendment);
+  }
 
   // Other ways to take messages.
 

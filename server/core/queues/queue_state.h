@@ -60,6 +60,8 @@ struct QueueState {
   std::optional<std::string> exclusive_tag;
   std::optional<std::string> active_tag;  // of a single active consumer, which is the oldest
   std::vector<std::pair<ConsumerId, std::uint32_t>> unacked_by_consumer;  // oldest first
+  // What is left, for the consumers that grant credit.
+  std::vector<std::pair<ConsumerId, std::uint32_t>> credit_by_consumer;
   std::vector<ConnectionId> consumer_connections;  // one for each consumer, in no order
   // Of a stream, all of whose messages count as ready, with the bytes of its files.
   std::shared_ptr<const StreamState> stream;

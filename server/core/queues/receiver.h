@@ -21,7 +21,7 @@ class Receiver {
   // A kDeliver, which cannot be declined. The queue is in the middle of a command.
   virtual Taken deliver(const queue::Effect& delivery) = 0;
   // A receiver that does not acknowledge may take a publish as it came, before a message is made of
-  // it.
+  // it. One that grants credit must not.
   virtual Taken relay(const protocol::WholePublish& /*publish*/) { return Taken::kNo; }
 };
 

@@ -44,6 +44,7 @@ std::optional<protocol::AmqpError> StreamDispatcher::check_consumer(
       consumer.tag.starts_with("amq.ctag-"))
     return config::precondition_error(
         "x-stream-offset 'resume' needs a consumer tag that the client has chosen");
+  if (consumer.terms.grants_credit) return std::nullopt;
   return config::check_stream_credit(name, consumer.terms.prefetch, global_prefetch,
                                      consumer.terms.no_ack);
 }
@@ -76,11 +77,20 @@ void StreamDispatcher::on_resumed(ConsumerId id, PauseReason /*reason*/) {
   stream_.readers().set_paused(id, false);
 }
 
+void StreamDispatcher::set_credit(ConsumerId id, std::uint64_t total) {
+  stream_.readers().grant_credit(id, total, stream_.next_offset());
+}
+
+queue::Supply StreamDispatcher::supply_of(ConsumerId id) const {
+  return stream_.readers().supply_of(id, stream_.next_offset());
+}
+
 bool StreamDispatcher::pump(std::size_t budget) {
   loop_.assert_home();
   const bool more_to_deliver = deliver_from_log(budget);
   const bool more_to_append = host_.pump_core(budget);
   stream_.commit_when_durable();
+  answer_grants();
   return more_to_deliver || more_to_append;
 }
 
@@ -115,7 +125,8 @@ void StreamDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq>
   loop_.assert_home();
   const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject ||
                     kind == SettleMail::Kind::kUndeliverable || kind == SettleMail::Kind::kUnwanted;
-  const bool is_nack = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail;
+  const bool is_nack = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail ||
+                       kind == SettleMail::Kind::kUnprocessed;
   if (kind == SettleMail::Kind::kAck) host_.statistics().count(Count::kAck, seqs.size());
   queue::stream::Readers& readers = stream_.readers();
   for (const MessageSeq seq : seqs) {
@@ -134,6 +145,7 @@ void StreamDispatcher::report_details(QueueState* state) {
   details->costly_rule = costly_rule_.last();
   for (const auto& reader : stream_.readers().progress()) {
     state->unacked_by_consumer.emplace_back(reader.id, reader.unacked);
+    if (reader.credit) state->credit_by_consumer.emplace_back(reader.id, *reader.credit);
     if (reader.active) details->places.emplace(reader.id, reader.next);
   }
   state->persistent = state->depth.ready;

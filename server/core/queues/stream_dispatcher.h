@@ -40,6 +40,8 @@ class StreamDispatcher final : public ConsumerDispatcher {
   void on_paused(ConsumerId id) override;
   void on_resumed(ConsumerId id, PauseReason reason) override;
   void report_details(QueueState* state) override;
+  void set_credit(ConsumerId id, std::uint64_t total) override;
+  queue::Supply supply_of(ConsumerId id) const override;
 
   // Returns true if it stopped because of the budget.
   bool deliver_from_log(std::size_t budget);

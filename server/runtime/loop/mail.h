@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -72,6 +73,7 @@ struct SettleMail {
     kRelease,        // as kRequeue, but the client is not to blame, so no delivery limit counts it
     kUndeliverable,  // as kReject, but it is the broker that cannot pass the message on
     kUnwanted,       // the client has asked not to get such a message, so it is dropped
+    kUnprocessed,    // as kNack, but the delivery count stays
   };
   Kind kind = Kind::kAck;
   QueueId queue;
@@ -83,6 +85,32 @@ struct CreditMail {
   QueueId queue;
   ConsumerId consumer;
   std::uint64_t bytes = 0;
+};
+
+// The credit of a consumer with ConsumerSpec::grants_credit. It replaces the previous grant.
+struct CreditGrant {
+  std::uint64_t number = 0;  // The grants of a consumer count from 1.
+  std::uint64_t total = 0;   // see queue::GrantedCredit::grant()
+  // The queue delivers what it has, cancels the rest of the credit, and then answers.
+  bool drain = false;
+  bool wants_answer = false;
+};
+
+// To a queue's home loop.
+struct GrantMail {
+  QueueId queue;
+  ConsumerId consumer;
+  CreditGrant grant;
+};
+
+// To a consumer's loop, behind the earlier deliveries: the answer to a grant. A queue with a single
+// active consumer also answers the first grant, and again when the consumer becomes active.
+struct SupplyMail {
+  ChannelAddress to;
+  ConsumerKey consumer = 0;
+  std::uint64_t grant = 0;      // the number of the last one; earlier ones get no answer any more
+  std::uint64_t available = 0;  // see queue::Supply
+  std::optional<bool> active;   // empty: the queue has no single active consumer
 };
 
 // To a consumer's loop: its queue has dropped it.
@@ -100,6 +128,6 @@ struct AckTimeoutMail {
 };
 
 using Mail = std::variant<Task, PublishMail, PublishedMail, DeliverMail, SettleMail, CreditMail,
-                          CancelMail, AckTimeoutMail>;
+                          CancelMail, AckTimeoutMail, GrantMail, SupplyMail>;
 
 }  // namespace leveret::server
