@@ -8,8 +8,9 @@ namespace leveret::server {
 // Memory that cannot be paged out, and that is freed only when a client acts.
 enum class ClientMemory : std::uint8_t {
   kTransactions,
-  kOutput,   // of connections whose socket takes no more
-  kReplies,  // the part of kOutput that no queue can hold back: direct replies and returns
+  kOutput,      // of connections whose socket takes no more
+  kReplies,     // the part of kOutput that no queue can hold back: direct replies and returns
+  kAlarmInput,  // messages that had credit before the present alarm, and have arrived during it
 };
 
 // One owner's part of the process-wide total of a kind of ClientMemory, in bytes. The destructor
@@ -40,5 +41,6 @@ class MemoryShare {
 using TransactionShare = MemoryShare<ClientMemory::kTransactions>;
 using OutputShare = MemoryShare<ClientMemory::kOutput>;
 using ReplyShare = MemoryShare<ClientMemory::kReplies>;
+using AlarmInputShare = MemoryShare<ClientMemory::kAlarmInput>;
 
 }  // namespace leveret::server

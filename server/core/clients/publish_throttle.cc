@@ -65,6 +65,24 @@ PublishThrottle::Verdict PublishThrottle::admit_body_part(std::size_t bytes) {
   return Verdict::kPass;
 }
 
+std::uint64_t PublishThrottle::credit_max(std::uint64_t message_bytes) const {
+  if (alarm_) return 0;
+  // Enough to reach the limit over a slow network, and less than a bucket's burst.
+  constexpr std::uint64_t kBatches = 5;
+  const auto tokens_of = [](const TokenBucket& bucket) {
+    return bucket.batch() == 1 ? 1 : kBatches * static_cast<std::uint64_t>(bucket.batch());
+  };
+  std::uint64_t most = UINT64_MAX;
+  for (const PublishAccount* account : accounts_) {
+    if (account == nullptr) continue;
+    const PublishBuckets buckets = account->buckets();
+    if (buckets.messages) most = std::min(most, tokens_of(*buckets.messages));
+    if (buckets.bytes)
+      most = std::min(most, message_bytes == 0 ? 0 : tokens_of(*buckets.bytes) / message_bytes);
+  }
+  return std::max<std::uint64_t>(most, 1);
+}
+
 void PublishThrottle::charge(std::uint64_t body_bytes) {
   role_ = std::max(role_, Role::kPublisher);
   for (PublishAccount* account : accounts_) {

@@ -49,6 +49,9 @@ class PublishThrottle {
     return verdict;
   }
   void end_packet() { packet_bytes_ = 0; }
+  // For a protocol with credit: how many messages of this size a client may be promised at a time.
+  // They are charged when they arrive. The size 0 means that it is not known yet.
+  std::uint64_t credit_max(std::uint64_t message_bytes) const;
   // Something has been held since the last reopen().
   bool holds() const { return holds_; }
   void reopen() { holds_ = false; }

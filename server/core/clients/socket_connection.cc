@@ -30,6 +30,27 @@ SocketConnection::SocketConnection(Loop& loop, ConnectionId id, ConnectionKind k
       transport_(std::move(transport)),
       reader_(*this, *transport_, settings().limits.read_interval_ms) {}
 
+SocketConnection::SocketConnection(const Predecessor& predecessor)
+    : Connection(predecessor.connection.loop(), predecessor.connection.id(),
+                 predecessor.connection.kind()),
+      output_(settings().limits.output_buffer_bytes),
+      transport_(predecessor.connection.transport_),
+      reader_(*this, *transport_, settings().limits.read_interval_ms),
+      received_(predecessor.connection.received_) {
+  watchdog_.adopt_deadline(predecessor.connection.watchdog_);
+}
+
+void SocketConnection::hand_over(const std::shared_ptr<SocketConnection>& successor,
+                                 std::string_view input) {
+  finish();
+  transport_->socket().unwatch();
+  connections_of(*loop_).add(successor);
+  successor->watch_socket();
+  if (transport_->buffers_input()) transport_->socket().read_again();
+  successor->process(input);
+  successor->resume_reading();
+}
+
 void SocketConnection::start() {
   loop_->assert_home();
   log_event("accepted");
@@ -120,7 +141,7 @@ ConnectionState SocketConnection::report_common() {
   state.vhost = client().vhost_name();
   state.kind = kind();
   const PublishThrottle& throttle = client().throttle();
-  if (throttle.holds()) state.flow = "flow";
+  if (throttle.holds() || throttle.slowed_by() != nullptr) state.flow = "flow";
   if (!connections_of(*loop_).alarm().empty())
     state.flow = throttle.is_blocked() ? "blocked" : "blocking";
   state.created_at = created_at_;

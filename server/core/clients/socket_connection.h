@@ -27,6 +27,11 @@ class SocketConnection : public Connection {
  public:
   SocketConnection(Loop& loop, ConnectionId id, ConnectionKind kind,
                    std::unique_ptr<Transport> transport);
+  // For the successor in hand_over(), which gets the same id and socket.
+  struct Predecessor {
+    const SocketConnection& connection;
+  };
+  explicit SocketConnection(const Predecessor& predecessor);
 
   const Peer& peer() const final { return transport_->peer(); }
   bool is_interrupted() const final {
@@ -39,7 +44,7 @@ class SocketConnection : public Connection {
   void flush() final;
   void on_tick() final;
   void extend_deadlines(MonotonicMs time) final { watchdog_.extend_deadlines(time); }
-  void on_alarm_changed() final;
+  void on_alarm_changed() override;
   void on_published(const PublishedMail& mail) final;
   bool on_delivery(const DeliverMail& mail) final;
 
@@ -159,7 +164,10 @@ class SocketConnection : public Connection {
   virtual void on_leaving_loop() = 0;
   virtual void on_joined_loop() = 0;
 
-  void go_on() final;
+  void go_on() override;
+  // For a client whose first bytes, `input`, ask for another protocol. This connection ends without
+  // a trace, and the successor handles those bytes. REQUIRES: nothing has been written.
+  void hand_over(const std::shared_ptr<SocketConnection>& successor, std::string_view input);
   bool accepts_requests() { return !is_paused() && !has_ended() && !output_.holds_request(); }
   // False if the client has closed its socket while its requests wait. Its kernel would answer a
   // heartbeat with a reset, which discards those requests.

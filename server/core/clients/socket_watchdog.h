@@ -17,6 +17,7 @@ class SocketWatchdog {
   void note_write(MonotonicMs now) { last_write_ = now; }
   MonotonicMs idle_ms() const;
   void linger_until(MonotonicMs deadline) { deadline_ = deadline; }
+  void adopt_deadline(const SocketWatchdog& other) { deadline_ = other.deadline_; }
   // See Connection::extend_deadlines().
   void extend_deadlines(MonotonicMs time);
   // Called twice a second.

@@ -66,6 +66,8 @@ class Session final : public SocketConnection {
   void on_joined_loop() override { channels_.join_loop(); }
   void release_messages(LoopSet* loops) override { channels_.release_all(loops); }
 
+  // False: the client speaks AMQP 1.0, or that is not clear yet.
+  bool keeps_client(std::string_view input);
   bool passes_gate(std::string_view input);
   // Closes the connection if its user has too many channels for another one.
   void check_channel_limit(ChannelId channel);
@@ -88,6 +90,7 @@ class Session final : public SocketConnection {
   protocol::ConnectionStep step_;  // reused from frame to frame
   Handshake handshake_{*this, fsm_};
   ChannelTable channels_{*this};
+  bool has_chosen_protocol_ = false;
 };
 
 // Null: the channel is gone, even if there is a later one with its number.

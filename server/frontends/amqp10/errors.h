@@ -1,0 +1,26 @@
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "protocol/amqp10/performatives.h"
+#include "protocol/amqp_error.h"
+
+namespace leveret::server::amqp10 {
+
+namespace wire = protocol::amqp10;
+namespace condition = protocol::amqp10::condition;
+
+// Why a message, a link, a session or the connection is refused.
+struct Error {
+  std::string_view condition;  // a constant
+  std::string description;
+};
+using MaybeError = std::optional<Error>;
+
+// Translates an error of the client layer. The description lacks the prefix, such as "NOT_FOUND -
+// ".
+Error to_error(const protocol::AmqpError& error);
+
+}  // namespace leveret::server::amqp10
