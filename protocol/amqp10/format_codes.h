@@ -7,6 +7,7 @@
 // The types of AMQP 1.0 and the format codes that introduce their encodings (section 1.6).
 namespace leveret::protocol::amqp10 {
 
+// The order matters: integers are tested by range, and types with nested values come last.
 enum class Type : std::uint8_t {
   kInvalid,
   kNull,
