@@ -64,6 +64,9 @@ void keep_missing_file(const Configuration& last, Configuration* fresh) {
   fresh->users_configured = last.users_configured;
   Settings& settings = fresh->settings;
   settings.auth.methods = last.settings.auth.methods;
+  settings.amqp10.enabled = last.settings.amqp10.enabled;
+  // The file may have turned this off, or have named a user with fewer rights than guest.
+  settings.amqp10.anonymous.allowed = false;
   // Without this exchange, a start would delete its bindings.
   if (last.settings.event_exchange.enabled) settings.event_exchange = last.settings.event_exchange;
   if (!fresh->loopback_users_configured) {

@@ -5,9 +5,12 @@
 
 namespace leveret::config {
 
+inline constexpr std::string_view kAmqp10Plugin = "rabbitmq_amqp1_0";
+
 // The RabbitMQ plugins whose features are built in, so that enabling them succeeds.
 inline constexpr auto kBuiltInPlugins =
-    std::to_array<std::string_view>({"rabbitmq_auth_backend_cache",
+    std::to_array<std::string_view>({kAmqp10Plugin,
+                                     "rabbitmq_auth_backend_cache",
                                      "rabbitmq_auth_backend_http",
                                      "rabbitmq_auth_backend_oauth2",
                                      "rabbitmq_auth_mechanism_ssl",

@@ -59,7 +59,7 @@ auto stored_members(Configuration& it) {
   return std::tie(it.file, it.definitions, it.users_configured, it.opens_container_listeners,
                   it.settings.loopback_users, it.settings.event_exchange.enabled,
                   it.settings.event_exchange.vhost, it.settings.auth.methods.backends,
-                  it.settings.auth.methods.mechanisms, it.findings);
+                  it.settings.auth.methods.mechanisms, it.findings, it.settings.amqp10.enabled);
 }
 
 // Lists and structures become tables whose entries have no names.

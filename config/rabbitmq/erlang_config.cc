@@ -114,9 +114,14 @@ bool may_restrict_access(const ErlangSetting& setting) {
 bool may_restrict_other_protocols(const ErlangSetting& setting) {
   constexpr auto kApplications = std::to_array<std::string_view>(
       {"rabbitmq_mqtt", "rabbitmq_stomp", "rabbitmq_web_mqtt", "rabbitmq_web_stomp"});
-  if (setting.application == "rabbit") return setting.key.starts_with("anonymous_login_");
+  if (setting.application == "rabbit") return sets_anonymous_login(setting);
   return has_word(kApplications, setting.application) &&
          (setting.key.starts_with("allow_") || may_restrict_access({"rabbit", setting.key, false}));
+}
+
+bool sets_anonymous_login(const ErlangSetting& setting) {
+  if (setting.application == "rabbitmq_amqp1_0") return setting.key == "default_user";
+  return setting.application == "rabbit" && setting.key.starts_with("anonymous_login_");
 }
 
 }  // namespace leveret::config

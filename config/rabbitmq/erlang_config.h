@@ -29,5 +29,7 @@ std::vector<ErlangSetting> settings_of_erlang_arguments(std::string_view text);
 bool may_restrict_access(const ErlangSetting& setting);
 // The same for a setting that matters only while MQTT or STOMP is served.
 bool may_restrict_other_protocols(const ErlangSetting& setting);
+// Whether the setting says who anonymous clients of AMQP 1.0 are.
+bool sets_anonymous_login(const ErlangSetting& setting);
 
 }  // namespace leveret::config

@@ -29,6 +29,7 @@ struct RabbitmqConf {
   std::string cluster_name;
   std::string metrics_path;
   bool has_cluster_formation = false;
+  bool lists_anonymous = false;  // in auth_mechanisms
 };
 
 // Reads the drop-ins too. *notices gets a line for each key that has no effect. Throws ConfigError

@@ -73,17 +73,19 @@ void convert_mechanisms(ConfSettings& conf, YamlNode* auth) {
   std::set<std::string> seen;
   for (const ConfSetting* setting : listed) {
     if (!has_word(kAuthMechanisms, setting->value)) {
-      conf.note(*setting, "has no effect: Leveret supports PLAIN, AMQPLAIN and EXTERNAL");
+      conf.note(*setting,
+                "has no effect: Leveret supports PLAIN, AMQPLAIN, EXTERNAL and ANONYMOUS");
     } else if (seen.insert(setting->value).second) {
       conf_append(auth, "mechanisms", conf_scalar(*setting));
     }
   }
   if (listed.empty()) {
     // In RabbitMQ a client certificate is a login only if the file lists EXTERNAL.
-    for (const char* name : {"PLAIN", "AMQPLAIN"})
+    for (const char* name : {"PLAIN", "AMQPLAIN", "ANONYMOUS"})
       conf_append(auth, "mechanisms", conf_scalar(name, {}));
-  } else if (seen.empty()) {
-    conf.fail(*listed.front(), "leaves no way to log in. List PLAIN, AMQPLAIN or EXTERNAL.");
+  } else if (seen.size() == seen.count("ANONYMOUS")) {
+    conf.fail(*listed.front(),
+              "leaves no way to log in with AMQP 0-9-1. List PLAIN, AMQPLAIN or EXTERNAL.");
   }
   const ConfSetting* from = conf.peek("ssl_cert_login_from");
   if (from != nullptr && !seen.contains("EXTERNAL"))

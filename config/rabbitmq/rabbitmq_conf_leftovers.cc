@@ -29,6 +29,7 @@ constexpr std::string_view kNoClientCertificate =
 
 // Ignoring these keys gives nobody more access. They take precedence over kGuardedPrefixes.
 constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
+    {"amqp1_0.convert_", "has no effect: headers and application properties are always converted"},
     {"amqp_client.ssl_options.", "has no effect: set the TLS options in the URI of each link"},
     {"auth_cache.", "has no effect: a connection keeps the auth service's answers for one minute"},
     {"auth_http.connection_timeout", "has no effect: auth_http.request_timeout covers connecting"},
@@ -44,6 +45,7 @@ constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
     {"credentials_obfuscation.", kNoMeaning},
     {"definitions.hashing.", kNoMeaning},
     {"definitions.tls.", kNoMeaning},
+    {"deprecated_features.permit.amqp_address_v1", "has no effect: both address forms always work"},
     {"exchange_types.", kStaysOn},
     {"log.file.rotation.", "has no effect: use logrotate"},
     {"management.listener.server.", kNoMeaning},
@@ -61,6 +63,7 @@ constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
     {"ssl_options.crl_sources.", kNoMeaning},
     {"stomp.max_connections", kUseConnectionMax},
     {"vhost_max", kQuota},
+    {"web_amqp.", "has no effect: in a YAML file, add a listener with `websocket: true`"},
     {"web_mqtt.max_connections", kUseConnectionMax},
     {"web_mqtt.ssl.max_connections", kUseConnectionMax},
     {"web_mqtt.tcp.max_connections", kUseConnectionMax},

@@ -9,7 +9,8 @@
 #include "config/listener_kinds.h"
 #include "config/rabbitmq/rabbitmq_conf_settings.h"
 
-// The keys of rabbitmq.conf for the plugins of MQTT and STOMP, also over WebSocket.
+// The keys of rabbitmq.conf for AMQP 1.0, and for the plugins of MQTT and STOMP, also over
+// WebSocket.
 
 namespace leveret::config {
 namespace plugin_keys {
@@ -134,6 +135,18 @@ class ListenerKeys {
   bool behind_proxy_ = false;
 };
 
+// Null stands for guest. False: `user` turns anonymous logins off.
+bool set_anonymous(const std::string& section, const ConfSetting* user, const ConfSetting* password,
+                   YamlNode* root) {
+  if (user != nullptr && (user->value == "none" || user->value == "undefined")) return false;
+  const auto or_guest = [](const ConfSetting* setting) {
+    return setting != nullptr ? conf_scalar(*setting) : conf_scalar("guest", {});
+  };
+  conf_set(root, section + ".anonymous.user", or_guest(user));
+  conf_set(root, section + ".anonymous.password", or_guest(password));
+  return true;
+}
+
 // The user of a client that sends no name. `plugin` is "mqtt" or "stomp". False: there is none.
 bool convert_anonymous(ConfSettings& conf, const std::string& plugin, YamlNode* root) {
   const ConfSetting* common_user = conf.take("anonymous_login_user");
@@ -144,13 +157,7 @@ bool convert_anonymous(ConfSettings& conf, const std::string& plugin, YamlNode* 
   if (user == nullptr) user = common_user;
   if (password == nullptr) password = common_password;
   if (allowed != nullptr && !conf.boolean(*allowed)) return false;
-  if (user != nullptr && (user->value == "none" || user->value == "undefined")) return false;
-  const auto or_guest = [](const ConfSetting* setting) {
-    return setting != nullptr ? conf_scalar(*setting) : conf_scalar("guest", {});
-  };
-  conf_set(root, plugin + ".anonymous.user", or_guest(user));
-  conf_set(root, plugin + ".anonymous.password", or_guest(password));
-  return true;
+  return set_anonymous(plugin, user, password, root);
 }
 
 bool convert_login_by_certificate(ConfSettings& conf, const std::string& plugin, YamlNode* root) {
@@ -250,6 +257,32 @@ std::vector<Listener> convert_protocols(ConfSettings& conf, YamlNode* root) {
   plugin_keys::convert_stomp(conf, root);
   plugin_keys::convert_websocket(conf, root);
   return of_plugins;
+}
+
+bool convert_amqp10(ConfSettings& conf, YamlNode* root) {
+  conf_copy(root, "amqp10.sessions_per_connection", conf.take("session_max_per_connection"));
+  conf_copy(root, "amqp10.links_per_session", conf.take("link_max_per_session"));
+  // The keys amqp1_0.* are those of RabbitMQ 3's plugin.
+  const ConfSetting* vhost = conf.take("amqp1_0.default_vhost");
+  conf_copy(root, "amqp10.vhost", vhost != nullptr ? vhost : conf.take("default_vhost"));
+  const ConfSetting* user = conf.take("anonymous_login_user");
+  if (const ConfSetting* of_plugin = conf.take("amqp1_0.default_user")) {
+    if (of_plugin->value == "none") {
+      user = of_plugin;
+    } else {
+      conf.note(*of_plugin, "has no effect: set anonymous_login_user and anonymous_login_pass");
+    }
+  }
+  const ConfSettings::List mechanisms = conf.take_all("auth_mechanisms.");
+  if (!plugin_keys::set_anonymous("amqp10", user, conf.take("anonymous_login_pass"), root)) {
+    conf_set(root, "amqp10.anonymous", conf_scalar("false", {}));
+  } else if (user != nullptr && mechanisms.empty()) {
+    conf.note(
+        *user,
+        "admits AMQP 1.0 clients only from this host, unless auth_mechanisms lists ANONYMOUS");
+  }
+  return std::ranges::any_of(mechanisms,
+                             [](const ConfSetting* it) { return it->value == "ANONYMOUS"; });
 }
 
 }  // namespace leveret::config

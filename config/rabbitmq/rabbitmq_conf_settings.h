@@ -97,6 +97,9 @@ YamlNode amqp_listener(const ConfSetting& setting, bool secure);
 // rabbitmq_conf_protocols.cc: MQTT and STOMP, after convert_network(). Returns the default
 // listeners, which open only if their plugins are enabled.
 std::vector<Listener> convert_protocols(ConfSettings& conf, YamlNode* root);
+// Returns whether auth_mechanisms lists ANONYMOUS. Only then may other hosts use that mechanism,
+// because the file may have set anonymous_login_user for MQTT or STOMP.
+bool convert_amqp10(ConfSettings& conf, YamlNode* root);
 // rabbitmq_conf_auth.cc: back ends, mechanisms, OAuth 2 and the HTTP auth service.
 void convert_auth(ConfSettings& conf, YamlNode* root);
 // rabbitmq_conf_vhosts.cc

@@ -146,6 +146,12 @@ class DefinitionWarnings {
         std::none_of(settings.listeners.begin(), settings.listeners.end(), is_secure)) {
       warn(*auth, "no AMQP client can log in, because EXTERNAL needs a listener with tls: true");
     }
+    const auto amqp10 = top.find("amqp10");
+    if (amqp10 && !configuration_.from_rabbitmq_conf && settings.amqp10.anonymous.allowed &&
+        !settings.amqp10.anonymous_is_local &&
+        !has_word(settings.auth.methods.mechanisms, "ANONYMOUS")) {
+      warn(*amqp10, "anonymous has no effect, because auth.mechanisms does not list ANONYMOUS");
+    }
     // An empty list is a decision. A list of other names often forgets the default.
     const auto local = top.find("loopback_users");
     const auto is_guest = [](const UserDefinition& user) { return user.name == "guest"; };

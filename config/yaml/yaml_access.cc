@@ -230,6 +230,8 @@ AuthSettings read_auth(const YamlValue& value) {
     result.methods.mechanisms.clear();
     for (const std::size_t i : read_choices(*mechanisms, kAuthMechanisms))
       result.methods.mechanisms.push_back(kAuthMechanisms[i]);
+    if (result.methods.mechanisms == std::vector<std::string_view>{"ANONYMOUS"})
+      mechanisms->fail("admits no AMQP 0-9-1 client; expected PLAIN, AMQPLAIN or EXTERNAL too");
   }
   return result;
 }

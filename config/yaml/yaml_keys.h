@@ -212,6 +212,14 @@ inline constexpr YamlKey kAnonymousKeys[] = {
 };
 inline constexpr YamlMapping kAnonymous{"mqtt", kAnonymousKeys};
 
+inline constexpr YamlKey kAmqp10Keys[] = {
+    {"vhost", kText},
+    {"anonymous", kBoolean, &kAnonymous},
+    {"sessions_per_connection", kNumber},
+    {"links_per_session", kNumber},
+};
+inline constexpr YamlMapping kAmqp10{"amqp10", kAmqp10Keys};
+
 inline constexpr YamlKey kMqttKeys[] = {
     {"vhost", kText},
     {"exchange", kText},
@@ -408,6 +416,7 @@ inline constexpr YamlKey kTopKeys[] = {
     {"metrics", kBoolean, &kHttp},
     {"replication", 0, &kReplication},
     {"cluster", 0, &kCluster},
+    {"amqp10", kBoolean, &kAmqp10},
     {"mqtt", 0, &kMqtt},
     {"stomp", 0, &kStomp},
     {"websocket", 0, &kWebSocket},

@@ -129,6 +129,7 @@ void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
   result->plugin_listeners = conf.plugin_listeners;
   result->vhost_defaults = conf.vhost_defaults;
   result->settings.cluster_name = conf.cluster_name;
+  result->settings.amqp10.anonymous_is_local = !conf.lists_anonymous;
   result->settings.metrics.second_path = split_words(conf.metrics_path, "/");
   if (conf.has_cluster_formation) {
     result->add_finding("setting_ignored",
@@ -177,6 +178,7 @@ void note_cluster(const YamlFields& top, Configuration* result) {
                           "default_queue_type",
                           "add_timestamp",
                           "add_routing_node",
+                          "amqp10",
                           "mqtt",
                           "stomp",
                           "websocket",
@@ -264,6 +266,10 @@ Configuration read_configuration(const std::string& text, const std::string& nam
       top.find("listeners").has_value() &&
       (!result.settings.listeners.empty() || result.settings.other_listeners.empty());
   result.loopback_users_configured = top.find("loopback_users").has_value();
+  if (const auto section = top.find("amqp10"); section && !conf) {
+    result.amqp10_vhost_configured = std::ranges::any_of(
+        section->node().entries, [](const YamlEntry& it) { return it.key == "vhost"; });
+  }
   if (conf) finish_rabbitmq_conf(*conf, name, &result);
   if (!conf) note_sections_without_listener(top, result.settings, &result.notices);
   note_users_without_password(top, &result.notices);

@@ -46,6 +46,7 @@ struct Configuration {
   // Whether the file has these keys, whatever they say: defaults for containers stand in if not.
   bool listeners_configured = false;
   bool loopback_users_configured = false;
+  bool amqp10_vhost_configured = false;  // in YAML, where it outranks the default vhost
   // What stands in the file and has no effect, or hardly the one that was meant, each with its
   // place. For the log, at start and at every reload.
   std::vector<std::string> notices;

@@ -10,7 +10,7 @@
 #include "protocol/base/words.h"
 #include "protocol/limits.h"
 
-// The sections mqtt, stomp and websocket.
+// The sections amqp10, mqtt, stomp and websocket.
 
 namespace leveret::config {
 namespace protocol_sections {
@@ -89,6 +89,23 @@ std::uint16_t read_keep_alive(const YamlValue& value) {
   const std::int64_t ms = value.duration_ms(std::int64_t{UINT16_MAX} * 1000, /*bare_unit_ms=*/1000);
   if (ms % 1000 != 0) value.fail_expected("whole seconds, or unlimited");
   return static_cast<std::uint16_t>(ms / 1000);
+}
+
+Amqp10Settings read_amqp10(const YamlValue& value) {
+  Amqp10Settings result;
+  if (value.node().kind == YamlNode::Kind::kScalar) {
+    result.enabled = !value.is_off() && value.boolean();
+    return result;
+  }
+  const YamlFields fields(value, yaml_keys::kAmqp10);
+  read_name(fields, "vhost", &result.vhost);
+  if (fields.find("anonymous")) {
+    result.anonymous = read_anonymous(fields);
+    result.anonymous_is_local = false;
+  }
+  read_count(fields, "sessions_per_connection", 1, &result.sessions_per_connection);
+  read_count(fields, "links_per_session", 1, &result.links_per_session);
+  return result;
 }
 
 MqttSettings read_mqtt(const YamlValue& value, const Settings& settings) {
@@ -189,6 +206,8 @@ WebSocketSettings read_websocket(const YamlValue& value) {
 }  // namespace protocol_sections
 
 void read_protocol_sections(const YamlFields& top, Settings* settings) {
+  if (const auto section = top.find("amqp10"))
+    ConfigCheck::attempt([&] { settings->amqp10 = protocol_sections::read_amqp10(*section); });
   if (const auto section = top.find("mqtt"))
     ConfigCheck::attempt(
         [&] { settings->mqtt = protocol_sections::read_mqtt(*section, *settings); });

@@ -196,6 +196,8 @@ void apply_environment(config::Configuration* configuration,
   }
   if (!user.value.empty() && !password.value.empty()) configuration->default_login_given = true;
   if (!vhost.value.empty()) set_vhost(vhost.value, &definitions);
+  if (!vhost.value.empty() && !configuration->amqp10_vhost_configured)
+    configuration->settings.amqp10.vhost = vhost.value;
   if (!password.value.empty()) set_password(password.value, &definitions);
   if (!user.value.empty()) set_user(user.value, &definitions);
 }

@@ -11,6 +11,7 @@
 #include "config/plugins.h"
 #include "config/rabbitmq/enabled_plugins.h"
 #include "config/rabbitmq/erlang_sources.h"
+#include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/words.h"
 #include "server/runtime/options/environment.h"
@@ -42,12 +43,19 @@ std::optional<std::string> text_if_present(const std::string& path) {
 
 void refuse_restrictions(const std::string& source,
                          const std::vector<config::ErlangSetting>& settings,
-                         const config::Configuration& configuration) {
-  const bool serves_others = !configuration.settings.other_listeners.empty();
+                         config::Configuration* configuration) {
+  const bool serves_others = !configuration->settings.other_listeners.empty();
   for (const config::ErlangSetting& setting : settings) {
     if (config::may_restrict_access(setting) ||
         (serves_others && config::may_restrict_other_protocols(setting)))
       refuse_ignored_setting(source, setting.key + " of " + setting.application);
+    // Earlier releases have started with such a setting, so it must not stop an upgrade.
+    if (config::sets_anonymous_login(setting)) {
+      configuration->settings.amqp10.anonymous.allowed = false;
+      configuration->notices.push_back(
+          source + " sets " + setting.key +
+          ", which is not read from there, so AMQP 1.0 allows no anonymous login");
+    }
   }
 }
 
@@ -57,7 +65,7 @@ void check_erlang_sources(const std::string& main_file, config::Configuration* c
     const auto applied = std::erase_if(source.settings, [&](const config::ErlangSetting& it) {
       return configuration->from_rabbitmq_conf && loaded && it.definitions_path == loaded->path;
     });
-    refuse_restrictions(source.name, source.settings, *configuration);
+    refuse_restrictions(source.name, source.settings, configuration);
     if (source.settings.empty() || (!source.is_file && applied == 0)) continue;
     configuration->notices.push_back(source.name + " has no effect" +
                                      (applied > 0 ? " apart from load_definitions" : "") +
@@ -82,7 +90,7 @@ void check_environment_file(const std::string& path, config::Configuration* conf
     if (name.ends_with("_ARGS")) {
       const bool quoted = value.starts_with('"') || value.starts_with('\'');
       refuse_restrictions(path, config::settings_of_erlang_arguments(value.substr(quoted ? 1 : 0)),
-                          *configuration);
+                          configuration);
     }
   }
   if (sets_any)

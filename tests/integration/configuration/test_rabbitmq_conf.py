@@ -72,7 +72,7 @@ def test_what_cannot_be_honoured_stops_the_start(tmp_path, lines, reason):
 
 
 def test_what_allows_nothing_more_only_gets_a_warning(tmp_path):
-    warned = ["auth_backends.2 = ldap", "auth_mechanisms.2 = ANONYMOUS", "auth_oauth2.resource_server_id = mq",
+    warned = ["auth_backends.2 = ldap", "auth_mechanisms.2 = GSSAPI", "auth_oauth2.resource_server_id = mq",
               "management.tcp.idle_timeout = 1", "vhost_max = 5", "mqtt.max_connections = 9",
               "log.file.rotation.size = 1", "default_user =\u00a0app"]
     silent = ["auth_backends.1 = internal", "auth_mechanisms.1 = PLAIN", "prometheus.authentication.enabled = false"]

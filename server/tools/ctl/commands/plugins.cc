@@ -173,7 +173,9 @@ void list_plugins(const Invocation& call) {
 
 void disable_plugins(const Invocation& call) {
   for (const std::string& name : call.words) {
-    if (has_word(config::kBuiltInPlugins, name))
+    if (name == config::kAmqp10Plugin)
+      print_err("{} is built in and stays on; `amqp10: off` in a YAML file turns it off\n", name);
+    else if (has_word(config::kBuiltInPlugins, name))
       print_err(
           "{} is built in and stays on; `management: off` and `metrics: off` in the "
           "configuration close those ports\n",
