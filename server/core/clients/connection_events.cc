@@ -39,6 +39,7 @@ void emit_connection_event(const Connection& connection, LifecycleEvent::Kind ki
     connection.describe_handshake(&state);
     add_handshake_fields(connection, state, "type", fields);
     fields.string("client_name", connection.client().client_name());
+    if (!state.container_id.empty()) fields.string("container_id", state.container_id);
     fields.table("client_properties", state.client_properties);
     fields.int64("frame_max", state.frame_max).int64("channel_max", state.channel_max);
     fields.int64("timeout", state.heartbeat_s);

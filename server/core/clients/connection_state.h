@@ -97,7 +97,11 @@ struct ConnectionState {
   std::string_view client_name() const {
     return client_name_in(protocol::FieldTable(client_properties));
   }
-  std::string label() const { return client_label(client_name(), user, peer); }
+  // Many clients of AMQP 1.0 have no name but their container ID.
+  std::string_view shown_name() const {
+    return client_name().empty() ? std::string_view(container_id) : client_name();
+  }
+  std::string label() const { return client_label(shown_name(), user, peer); }
 
   ConnectionId id;
   std::uint16_t loop = 0;

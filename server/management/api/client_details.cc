@@ -1,5 +1,6 @@
 #include "server/management/api/client_details.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 
@@ -33,6 +34,24 @@ void write_stomp_details(JsonWriter& out, const StompDetails& stomp, const Conne
   out.field("subscriptions", stomp.subscriptions.size());
 }
 
+void write_amqp10_link(JsonWriter& out, const Amqp10Details::Link& link) {
+  out.field("handle", link.handle).field("link_name", link.name);
+  out.field("delivery_count", link.delivery_count).field("credit", link.credit);
+  if (link.max_message_size == 0) {
+    out.field("max_message_size", "unlimited");
+  } else {
+    out.field("max_message_size", link.max_message_size);
+  }
+}
+
+std::size_t described_rows(const ClientDetails& details) {
+  std::size_t rows = details.stomp ? details.stomp->subscriptions.size() : 0;
+  if (!details.amqp10) return rows;
+  for (const Amqp10Details::Session& it : details.amqp10->sessions)
+    rows += 1 + it.incoming.size() + it.outgoing.size();
+  return rows;
+}
+
 }  // namespace
 
 DescribedClients::DescribedClients(BrokerContext& node,
@@ -48,7 +67,7 @@ DescribedClients::DescribedClients(BrokerContext& node,
       ClientDetails& details = details_[id];
       Connection* connection = connections_of(home).find(id);
       if (connection != nullptr && connection->is_open()) connection->describe(&details);
-      return 1 + (details.stomp ? details.stomp->subscriptions.size() : 0);
+      return 1 + described_rows(details);
     });
   }
 }
@@ -63,6 +82,29 @@ void DescribedClients::write(JsonWriter& out, const ConnectionState& connection)
   const ClientDetails& it = of(connection);
   if (it.mqtt) out.object("mqtt", [&] { write_mqtt_details(out, *it.mqtt, connection); });
   if (it.stomp) out.object("stomp", [&] { write_stomp_details(out, *it.stomp, connection); });
+}
+
+void write_amqp10_session(JsonWriter& out, const Amqp10Details::Session& session) {
+  out.field("channel_number", session.channel).field("handle_max", session.handle_max);
+  out.field("next_incoming_id", session.next_incoming_id)
+      .field("incoming_window", session.incoming_window)
+      .field("next_outgoing_id", session.next_outgoing_id)
+      .field("remote_incoming_window", session.remote_incoming_window)
+      .field("remote_outgoing_window", session.remote_outgoing_window)
+      .field("outgoing_unsettled_deliveries", session.outgoing_unsettled);
+  out.objects("incoming_links", session.incoming, [&](const Amqp10Details::IncomingLink& link) {
+    write_amqp10_link(out, link);
+    out.field("target_address", link.address).field("snd_settle_mode", link.settle_mode);
+    out.field("unconfirmed_messages", link.unconfirmed);
+  });
+  out.objects("outgoing_links", session.outgoing, [&](const Amqp10Details::OutgoingLink& link) {
+    write_amqp10_link(out, link);
+    out.field("source_address", link.address).field("queue_name", link.queue);
+    out.field("send_settled", link.sends_settled);
+    out.objects("filter", link.filters, [&](const Amqp10Details::Filter& it) {
+      out.field("name", it.name).field("descriptor", it.descriptor).field("value", it.value);
+    });
+  });
 }
 
 }  // namespace leveret::server

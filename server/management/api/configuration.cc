@@ -50,19 +50,26 @@ void write_access(JsonWriter& out, const config::Settings& settings) {
   });
 }
 
-void write_protocol_login(JsonWriter& out, const config::AnonymousLogin& anonymous,
-                          bool certificate_login) {
+void write_anonymous_login(JsonWriter& out, const config::AnonymousLogin& anonymous) {
   if (anonymous.allowed) {
     out.object("anonymous", [&] { out.field("user", anonymous.user); });
   } else {
     out.field("anonymous", false);
   }
-  out.field("certificate_login", certificate_login);
+}
+
+void write_amqp10_settings(JsonWriter& out, const config::Amqp10Settings& amqp10) {
+  out.field("vhost", amqp10.vhost);
+  write_anonymous_login(out, amqp10.anonymous);
+  out.field("anonymous_is_local", amqp10.anonymous_is_local)
+      .field("sessions_per_connection", amqp10.sessions_per_connection)
+      .field("links_per_session", amqp10.links_per_session);
 }
 
 void write_mqtt_settings(JsonWriter& out, const config::MqttSettings& mqtt) {
   out.field("vhost", mqtt.vhost).field("exchange", mqtt.exchange);
-  write_protocol_login(out, mqtt.anonymous, mqtt.certificate_login);
+  write_anonymous_login(out, mqtt.anonymous);
+  out.field("certificate_login", mqtt.certificate_login);
   out.field("disconnect_on_unauthorized", mqtt.disconnect_on_unauthorized)
       .field("quorum_queues", mqtt.quorum_queues)
       .field("literal_dots", mqtt.literal_dots.value_or(true))
@@ -88,7 +95,8 @@ void write_mqtt_settings(JsonWriter& out, const config::MqttSettings& mqtt) {
 
 void write_stomp_settings(JsonWriter& out, const config::StompSettings& stomp) {
   out.field("vhost", stomp.vhost).field("topic_exchange", stomp.topic_exchange);
-  write_protocol_login(out, stomp.anonymous, stomp.certificate_login);
+  write_anonymous_login(out, stomp.anonymous);
+  out.field("certificate_login", stomp.certificate_login);
   out.field("implicit_connect", stomp.implicit_connect)
       .field("nack_requeues", stomp.nack_requeues)
       .field("frame_max_before_login", stomp.frame_max_before_login)
@@ -98,6 +106,11 @@ void write_stomp_settings(JsonWriter& out, const config::StompSettings& stomp) {
 
 // A section is written only if one of the open listeners uses it.
 void write_protocols(JsonWriter& out, const config::Settings& now) {
+  if (now.amqp10.enabled) {
+    out.object("amqp10", [&] { write_amqp10_settings(out, now.amqp10); });
+  } else {
+    out.field("amqp10", false);
+  }
   if (config::has_other_listener(now, config::ListenerProtocol::kMqtt))
     out.object("mqtt", [&] { write_mqtt_settings(out, now.mqtt); });
   if (config::has_other_listener(now, config::ListenerProtocol::kStomp))

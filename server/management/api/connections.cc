@@ -98,6 +98,8 @@ void write_connection(JsonWriter& out, const Call& call, const ConnectionState& 
       .field("state", connection.flow);
   out.field("type", connection.kind == ConnectionKind::kClient ? "network" : "direct");
   out.field("protocol", protocol_name(connection));
+  if (std::string_view(connection.protocol.name) == kAmqp10.name)
+    out.field("container_id", connection.container_id);
   out.field("auth_mechanism", connection.mechanism);
   out.field("host", connection.peer.own_host).field("port", connection.peer.own_port);
   out.field("channels", connection.channels.size()).field("channel_max", connection.channel_max);
@@ -132,8 +134,8 @@ void write_connection_usage(JsonWriter& out, const ConnectionState& connection) 
 
 HttpResponse list_connections(Call& call) {
   const std::string protocol = call.query("protocol");
-  if (!has_word(std::array{"", "amqp", "mqtt", "stomp"}, protocol))
-    throw std::invalid_argument("the parameter protocol must be amqp, mqtt or stomp");
+  if (!has_word(std::array{"", "amqp", "amqp10", "mqtt", "stomp"}, protocol))
+    throw std::invalid_argument("the parameter protocol must be amqp, amqp10, mqtt or stomp");
   const bool by_name = asks_page_by_name(call) && call.parts.empty() && protocol.empty() &&
                        call.query("name").empty() && call.has(Role::kMonitoring);
   ListSize size;
@@ -153,7 +155,7 @@ HttpResponse list_connections(Call& call) {
       rates.bytes(out, call.history.of(connection));
       if (call.asks("explain")) write_connection_usage(out, connection);
     };
-    list.add(write, call.asks("explain") ? fmt::format("{} {} {}", connection.client_name(),
+    list.add(write, call.asks("explain") ? fmt::format("{} {} {}", connection.shown_name(),
                                                        connection.user, connection.name)
                                          : connection.name);
   }
@@ -172,6 +174,18 @@ HttpResponse list_stomp_subscriptions(Call& call) {
       out.field("ack", it.ack).field("prefetch_count", it.prefetch).field("selector", it.selector);
     };
     list.add(write, it.destination);
+  }
+  return list.answer();
+}
+
+HttpResponse list_amqp10_sessions(Call& call) {
+  const std::vector<ConnectionState> connections = named_connections(call);
+  const DescribedClients details(call.node, connections);
+  const std::optional<Amqp10Details>& amqp10 = details.of(connections.front()).amqp10;
+  Listing list(call, Listing::Pages::kOnRequest);
+  if (!amqp10) return list.answer();
+  for (const Amqp10Details::Session& it : amqp10->sessions) {
+    list.add([&it](JsonWriter& out) { write_amqp10_session(out, it); }, fmt::to_string(it.channel));
   }
   return list.answer();
 }
@@ -318,6 +332,7 @@ Endpoints connection_endpoints() {
       {"GET", "channels/:channel?", kManagement, list_channels},
       {"GET", "connections/:name/channels", kManagement, list_channels},
       {"GET", "vhosts/:vhost/channels", kManagement, list_channels},
+      {"GET", "connections/:name/sessions", kManagement, list_amqp10_sessions},
       {"GET", "connections/:name/stomp-subscriptions", kManagement, list_stomp_subscriptions},
       {"GET", "consumers/:vhost?", kManagement, list_consumers, kManagement},
   };

@@ -86,19 +86,22 @@ HttpResponse check_port(Call& call) {
 }
 
 HttpResponse check_protocols(Call& call) {
-  const Query aliases{{"amqp091", "amqp"},
-                      {"amqp0-9-1", "amqp"},
-                      {"amqp0.9.1", "amqp"},
-                      {"amqps", "amqp/ssl"},
-                      {"management", "http"},
-                      {"prometheus", "http/prometheus"},
-                      {"mqtts", "mqtt/ssl"},
-                      {"stomps", "stomp/ssl"},
-                      {"web-amqp", "http/web-amqp"},
-                      {"web-mqtt", "http/web-mqtt"},
-                      {"web_mqtt", "http/web-mqtt"},
-                      {"web-stomp", "http/web-stomp"},
-                      {"web_stomp", "http/web-stomp"}};
+  Query aliases{{"amqp091", "amqp"},
+                {"amqp0-9-1", "amqp"},
+                {"amqp0.9.1", "amqp"},
+                {"amqps", "amqp/ssl"},
+                {"management", "http"},
+                {"prometheus", "http/prometheus"},
+                {"mqtts", "mqtt/ssl"},
+                {"stomps", "stomp/ssl"},
+                {"web-amqp", "http/web-amqp"},
+                {"web-mqtt", "http/web-mqtt"},
+                {"web_mqtt", "http/web-mqtt"},
+                {"web-stomp", "http/web-stomp"},
+                {"web_stomp", "http/web-stomp"}};
+  if (call.node.serves("amqp10")) {
+    for (const char* name : {"amqp10", "amqp1.0", "amqp1_0"}) aliases.emplace(name, "amqp");
+  }
   std::set<std::string> protocols;
   for (const BrokerContext::Port& port : call.node.ports()) protocols.insert(port.protocol);
   for (const std::string& wanted : split_words(call["protocols"], ",")) {

@@ -50,6 +50,7 @@ const char* context_description(const std::string& protocol) {
 std::vector<std::string_view> active_plugins(const BrokerContext& node) {
   const auto settings = node.settings.get();
   std::vector all(config::kBuiltInPlugins.begin(), config::kBuiltInPlugins.end());
+  if (!settings->amqp10.enabled) std::erase(all, config::kAmqp10Plugin);
   if (node.started_with.event_exchange.enabled) all.push_back(config::kEventExchangePlugin);
   for (const config::Listener& listener : settings->other_listeners) {
     const std::string_view plugin = config::kind_of(listener).plugin;
@@ -220,12 +221,11 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
         .field("description", "Leveret " LEVERET_VERSION)
         .field("version", kRabbitmqVersion);
   });
-  out.objects("auth_mechanisms", std::array{"PLAIN", "AMQPLAIN", "EXTERNAL"},
-              [&](const char* name) {
-                out.field("name", name)
-                    .field("description", name)
-                    .field("enabled", has_word(settings->auth.methods.mechanisms, name));
-              });
+  out.objects("auth_mechanisms", config::kAuthMechanisms, [&](std::string_view name) {
+    out.field("name", name)
+        .field("description", name)
+        .field("enabled", has_word(settings->auth.methods.mechanisms, name));
+  });
   const Rates rates(call);
   rates.resources(out, call.history.of(state));
   rates.churn(out, call.history.of(state));

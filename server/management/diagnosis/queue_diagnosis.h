@@ -22,8 +22,8 @@ class QueueDiagnosis {
                  std::vector<ReportedLoss> losses = {});
 
   // Returns the first problem that applies: "full", "undeliverable", "paused", "stuck",
-  // "redelivers", "dead_letters", "no_consumer", "unmatched" or "grows". The result is empty if
-  // none does.
+  // "redelivers", "dead_letters", "no_consumer", "no_credit", "unmatched" or "grows". The result is
+  // empty if none does.
   std::string_view trouble() const;
   // A quick test that needs no history and no details. If it is false, trouble() is empty.
   static bool may_have_trouble(const QueueState& state, const config::QueueSettings& settings);
@@ -51,6 +51,8 @@ class QueueDiagnosis {
   // Whether the queue only holds messages until they expire into another queue or become due.
   bool is_delay_queue() const;
   bool is_full() const;
+  // Whether messages are due, and every active consumer is a link without credit.
+  bool lacks_credit() const;
   std::string main_reason(const std::vector<ConsumerRow>& consumers) const;
   // Empty, or a sentence with a leading space.
   std::string describe_rules(const std::vector<ConsumerRow>& consumers) const;

@@ -30,8 +30,9 @@ struct BrokerContext {
   // Returns an empty status without replication. This call may block.
   replication::Status replication_status() const;
   // Whether figures about `protocol` are reported: those about "mqtt" and "stomp" only if a
-  // listener has that protocol.
+  // listener has that protocol, and those about "amqp10" unless it is turned off.
   bool serves(std::string_view protocol) const {
+    if (protocol == "amqp10") return settings.get()->amqp10.enabled;
     bool found = protocol != "mqtt" && protocol != "stomp";
     for (const Port& port : ports()) found |= port.protocol.find(protocol) != std::string::npos;
     return found;

@@ -80,6 +80,8 @@ struct ConsumerRow {
            queue->state.unacked_by_consumer.front().first == consumer->id;
   }
   std::uint32_t unacked() const;
+  // The link credit that is left. Empty: this is no AMQP 1.0 consumer.
+  std::optional<std::uint32_t> credit() const;
 };
 // Returns the consumers of these connections that consume from one of these queues. The rows point
 // into both arguments.

@@ -71,7 +71,7 @@ def test_the_api_shows_reloaded_settings_without_passwords_and_only_for_served_p
         {"user": "guest"}, "7200s", 1 << 20, 0]
     assert "stomp" not in shown and "websocket" not in shown
     assert {name for name in api.metrics() if name.startswith("rabbitmq_auth_attempts_total")} == {
-        f'rabbitmq_auth_attempts_total{{protocol="{name}"}}' for name in ("amqp091", "http", "mqtt")}
+        f'rabbitmq_auth_attempts_total{{protocol="{name}"}}' for name in ("amqp091", "amqp10", "http", "mqtt")}
     daemon.reload(listeners.replace("mqtt", "stomp"), "stomp on 127.0.0.1")
 
 

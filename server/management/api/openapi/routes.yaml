@@ -253,7 +253,7 @@ Routers:
 Clients:
   GET /api/connections: &connections
     summary: List all connections
-    query: {protocol: amqp|mqtt|stomp Lists only the connections of this protocol.}
+    query: {protocol: amqp|amqp10|mqtt|stomp Lists only the connections of this protocol. `amqp` covers both versions.}
     with: explain history
     200: Connection*
   GET /api/connections/username/{user}: {<<: *connections, summary: List the connections of a user}
@@ -272,6 +272,7 @@ Clients:
   GET /api/channels/{channel}: {summary: Show a channel, with: columns explain history, 200: Channel}
   GET /api/consumers: {summary: List all consumers, with: explain, 200: Consumer*}
   GET /api/consumers/{vhost}: {summary: List the consumers of a vhost, with: explain, 200: Consumer*}
+  GET /api/connections/{connection}/sessions: {summary: List the sessions and links of an AMQP 1.0 connection, 200: Amqp10Session*}
   GET /api/connections/{connection}/stomp-subscriptions: {summary: List the subscriptions of a STOMP connection, 200: StompSubscription*}
   GET /api/mqtt/sessions: &sessions
     summary: List all MQTT sessions

@@ -412,6 +412,7 @@ Connection:
   state: string For example, `running` or `blocked`.
   type: network|direct
   protocol: string
+  container_id: string Only for AMQP 1.0.
   auth_mechanism: string
   host: string
   port: integer
@@ -468,6 +469,31 @@ MqttSubscription:
   retain_as_published: boolean
   retain_handling: integer
   subscription_id: integer?
+Amqp10Session:
+  channel_number: integer
+  handle_max: integer
+  next_incoming_id: integer
+  incoming_window: integer
+  next_outgoing_id: integer
+  remote_incoming_window: integer
+  remote_outgoing_window: integer
+  outgoing_unsettled_deliveries: integer
+  incoming_links:
+    - <<: &amqp10-link
+        handle: integer
+        link_name: string
+        delivery_count: integer
+        credit: integer
+        max_message_size: any A number of bytes, or `unlimited`.
+      target_address: string? Null if each message has its own address.
+      snd_settle_mode: settled|unsettled|mixed
+      unconfirmed_messages: integer
+  outgoing_links:
+    - <<: *amqp10-link
+      source_address: string?
+      queue_name: string
+      send_settled: boolean
+      filter: [{name: string, descriptor: string, value: string}]
 StompDetails: {session_id: string, version: string, implicit_connect: boolean, subscriptions: integer}
 StompSubscription:
   id: string
@@ -511,6 +537,7 @@ Consumer:
   offset: integer The position in a stream.
   offset_lag: integer
   prefetch_count: integer
+  credit: integer The link credit that an AMQP 1.0 consumer has left.
   consumer_timeout: integer In milliseconds.
   messages_unacknowledged: integer
   ack_time_ms: number? With `explain`, how long the consumer takes to acknowledge a message.

@@ -23,7 +23,7 @@ CommandGroup connection_commands() {
        .default_columns = "user peer_host peer_port state",
        .extra_columns =
            "pid=name name vhost channels ssl auth_mechanism client_properties connected_at "
-           "recv_oct send_oct protocol user_provided_name",
+           "recv_oct send_oct protocol user_provided_name container_id",
        .announcement = "Listing connections",
        .run = column_list_handler("connections")},
       {.usage = "list_channels [COLUMN...]",
@@ -37,12 +37,13 @@ CommandGroup connection_commands() {
        .run = column_list_handler("channels")},
       {.usage = "list_consumers [COLUMN...]",
        .summary = "List the consumers of a vhost",
-       .description = "The columns `offset` and `offset_lag` apply to streams.",
+       .description =
+           "The columns `offset` and `offset_lag` apply to streams, and `credit` to AMQP 1.0.",
        .example = "list_consumers -p shop",
        .default_columns =
            "queue_name=queue.name channel_pid=channel_details.name consumer_tag ack_required "
            "prefetch_count active arguments",
-       .extra_columns = "offset offset_lag",
+       .extra_columns = "offset offset_lag credit",
        .announcement = "Listing consumers in vhost {v}",
        .run = column_list_handler("consumers/{v}")},
       {.usage = "close_connection NAME REASON",

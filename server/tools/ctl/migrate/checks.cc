@@ -12,6 +12,7 @@
 
 #include "config/model/link_sections.h"
 #include "config/model/pattern.h"
+#include "config/plugins.h"
 #include "config/rabbitmq/enabled_plugins.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/interaction.h"
@@ -23,7 +24,8 @@ namespace {
 constexpr std::int64_t kStoredMessageOverhead = 100;
 
 // Plug-ins whose work Leveret does itself, or whose objects the import reports.
-constexpr std::array kCoveredPlugins{"rabbitmq_management",
+constexpr std::array kCoveredPlugins{"rabbitmq_amqp1_0",
+                                     "rabbitmq_management",
                                      "rabbitmq_management_agent",
                                      "rabbitmq_web_dispatch",
                                      "rabbitmq_prometheus",
@@ -57,6 +59,11 @@ std::string plugin_of_protocol(std::string_view name) {
   const std::string prefix = name.starts_with("Web ") ? "rabbitmq_web_" : "rabbitmq_";
   if (name.find("MQTT") != name.npos) return prefix + "mqtt";
   return name.find("STOMP") != name.npos ? prefix + "stomp" : "";
+}
+
+// RabbitMQ 3's plugin writes the version with a dot.
+bool is_amqp10(std::string_view protocol) {
+  return protocol.ends_with("AMQP 1-0") || protocol.ends_with("AMQP 1.0");
 }
 
 std::set<std::string> plugins_of(auto& broker) {
@@ -244,10 +251,31 @@ class Inspection {
       note(stream, "The size limit of a stream can hold fewer messages in Leveret.");
   }
 
+  // Without clients, the queues may still have messages of clients that have left.
+  void check_amqp10(std::int64_t clients) {
+    if (clients > 0 && !has_word(plugins_of(new_), config::kAmqp10Plugin)) {
+      findings_.problems.push_back(fmt::format(
+          "RabbitMQ has {} with AMQP 1.0, which is turned off in Leveret. Remove `amqp10: off`.",
+          count_of(clients, "connection")));
+    }
+    const bool is_served = is_version_4() || has_word(plugins_of(old_), config::kAmqp10Plugin);
+    if (clients == 0 && (!is_served || queued_ + streamed_ == 0)) return;
+    findings_.notes.emplace_back(
+        "Messages that were published with AMQP 1.0 are converted to AMQP 0-9-1 when they move. "
+        "They "
+        "keep their bodies, but lose properties such as `subject` and `to`, and the types of their "
+        "IDs. If that matters, let their consumers empty those queues first.");
+  }
+
   void check_clients() {
     std::map<std::string, std::int64_t> by_protocol;
     for (const JsonFields& client : old_.clients()) ++by_protocol[client.text_or("protocol")];
+    std::int64_t amqp10_clients = 0;
     for (const auto& [name, count] : by_protocol) {
+      if (is_amqp10(name)) {
+        amqp10_clients += count;
+        continue;
+      }
       if (name.empty() || name.ends_with("0-9-1") || name.ends_with("0-9") || name.ends_with("0-8"))
         continue;
       if (const std::string plugin = plugin_of_protocol(name); !plugin.empty()) {
@@ -262,6 +290,7 @@ class Inspection {
           fmt::format("RabbitMQ has {} with the protocol {}, which Leveret does not speak.",
                       count_of(count, "connection"), name));
     }
+    check_amqp10(amqp10_clients);
     for (const JsonFields& exchange : old_.list("exchanges?columns=vhost,name,type")) {
       if (exchange.text("type") != "x-delayed-message") continue;
       findings_.notes.push_back(
