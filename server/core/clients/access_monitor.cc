@@ -207,7 +207,8 @@ void AccessMonitor::cancel_consumers_of(const std::vector<std::string>& queues) 
             consumer.topic ? " or its topic" : "", client().vhost_name());
     // The notice comes from the queue's loop, so that it follows the deliveries under way.
     const auto cancel = [queue = consumer.queue, id = consumer.id,
-                         notice = CancelMail{consumer.to, consumer.key}](Loop& home) {
+                         notice = CancelMail{consumer.to, consumer.key,
+                                             CancelMail::Reason::kAccessRevoked}](Loop& home) {
       if (QueueHost* host = queues_of(home).find(queue)) host->cancel(id);
       home.send(notice.to.loop, notice);
     };

@@ -170,9 +170,9 @@ void ConsumerDispatcher::cancel_inner() {
   inner_.reset();
 }
 
-void ConsumerDispatcher::announce_cancel(const ConsumerLink& link) {
+void ConsumerDispatcher::announce_cancel(const ConsumerLink& link, CancelMail::Reason reason) {
   loop_.assert_home();
-  loop_.send(link.to.loop, CancelMail{link.to, link.key});
+  loop_.send(link.to.loop, CancelMail{link.to, link.key, reason});
 }
 
 void ConsumerDispatcher::announce_cancel_to_all() {

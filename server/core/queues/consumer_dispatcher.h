@@ -112,7 +112,8 @@ class ConsumerDispatcher {
   bool has_inner_consumer() const { return inner_ != nullptr; }
   // Counts a kDeliver effect and passes it to its consumer. May move the message out of the effect.
   void send(queue::Effect& delivery);
-  void announce_cancel(const ConsumerLink& link);
+  void announce_cancel(const ConsumerLink& link,
+                       CancelMail::Reason reason = CancelMail::Reason::kQueueGone);
   // The consumer gets a SupplyMail after the next pump(), or when its drain ends.
   void schedule_answer(ConsumerLink& link);
   // Must be called at the end of pump().

@@ -117,7 +117,7 @@ void StreamDispatcher::cancel_for_costly_rule(const ConsumerLink& link) {
             "work limit for a message ({} consumers so far). Simplify the rule: {}",
             event->owner, host_.identity().name, host_.identity().vhost, event->count, event->rule);
   }
-  announce_cancel(link);
+  announce_cancel(link, CancelMail::Reason::kCostlyRule);
   cancel(link.id);
 }
 

@@ -115,8 +115,10 @@ struct SupplyMail {
 
 // To a consumer's loop: its queue has dropped it.
 struct CancelMail {
+  enum class Reason : std::uint8_t { kQueueGone, kAccessRevoked, kCostlyRule };
   ChannelAddress to;
   ConsumerKey consumer = 0;
+  Reason reason = Reason::kQueueGone;
 };
 
 // To a consumer's loop: a policy has changed how long its queue waits for an acknowledgement.
