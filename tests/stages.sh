@@ -18,6 +18,7 @@ stage conservation full tests 60 build "random combinations of features, with a 
 stage cluster full tests 130 build "clusters and warm standbys"
 stage wire-follower full tests 100 build "wire tests through a follower; with --long, all that can use one"
 stage other-clients full tests 60 build "clients in C, Go, Java, JavaScript, PHP and Ruby"
+stage amqp10-clients full tests 60 build "RabbitMQ's AMQP 1.0 clients for Python and Go, and Qpid JMS"
 stage operations full tests 60 build "the HTTP API, rabbitmqadmin, promtool and Flower"
 stage ui full tests 120 build "the management UI in Chromium"
 stage format full check 10 "" "clang-format"
@@ -55,6 +56,7 @@ stage lint full tests 600 lint-ahead "clang-tidy, ruff, shellcheck, mypy, eslint
 
 # These stages wait more than they work.
 beside docs python-clients
+beside wire-follower amqp10-clients
 beside other-clients ui
 
 # install_for_stages STAGE...
@@ -62,6 +64,9 @@ install_for_stages() {
   local name had_mosquitto=false packages=(python3 libgtest-dev librapidcheck-dev)
   for name in "$@"; do
     case $name in
+      wire* | conservation | docs | crash | kill* | power-cut* | cluster* | operations | ui)
+        packages+=(python3-qpid-proton) ;;&
+      amqp10-clients) packages+=(gcc python3-dev python3-venv golang-go ca-certificates default-jdk-headless maven) ;;
       build-asan | build-fuzz) packages+=(clang-19 libclang-rt-19-dev) ;;
       scripts | wire* | conservation | docs | crash | python-clients | cluster* | operations | ui)
         packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
@@ -283,6 +288,14 @@ stage_other_clients() {
   # Without its package that one client fails, and the others still run.
   npm_install tests/interop/node
   client_tests librabbitmq amqp-tools amqp091-go bunny rabbitmq-java-client php-amqplib php-amqp amqplib
+}
+
+stage_amqp10_clients() {
+  local client
+  for client in python go jms; do bash tests/interop/install.sh $client & done
+  # A client that could not be installed fails below.
+  wait
+  client_tests rabbitmq-amqp-python rabbitmq-amqp-go qpid-jms
 }
 
 stage_operations() { use_daemon full && bash tests/operations/run.sh; }

@@ -12,7 +12,8 @@ set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 all_clients=(pika py-amqp kombu aio-pika celery queue-features librabbitmq amqp-tools amqp091-go bunny
-  rabbitmq-java-client php-amqplib php-amqp amqplib)
+  rabbitmq-java-client php-amqplib php-amqp amqplib rabbitmq-amqp-python rabbitmq-amqp-go qpid-jms)
+installed=$here/../../build/clients
 client_timeout=${LEVERET_INTEROP_TIMEOUT:-600}
 skip=${LEVERET_INTEROP_SKIP:-}
 skip=" ${skip//,/ } "
@@ -126,6 +127,29 @@ prepare_node() {
   run=(node "$here/node/amqplib_checks.js")
 }
 
+is_installed() { [[ -e $installed/$1/installed ]] || missing "the client ($here/install.sh $1)"; }
+
+prepare_amqp10_python() {
+  language=Python
+  is_installed python || return 1
+  run=("$installed/python/bin/python" "$here/python/amqp10_checks.py")
+}
+
+prepare_amqp10_go() {
+  language=Go
+  is_installed go || return 1
+  fixed_version=$(sed -n 's/.*rabbitmq-amqp-go-client v//p' "$here/go10/go.mod")
+  (cd "$installed/go" && PATH=/usr/bin:$PATH go build -o "$work/go10_checks" "$here/go10/main.go") \
+    >"$work/build" 2>&1 || { echo "does not build: $(head -n 9 "$work/build")"; return 1; }
+  run=("$work/go10_checks")
+}
+
+prepare_jms() {
+  language=Java
+  is_installed jms || return 1
+  run=(java -XX:TieredStopAtLevel=1 -Dfile.encoding=UTF-8 -cp "$installed/jms/*" "$here/jms/JmsChecks.java")
+}
+
 prepare() {
   fixed_version=
   case $1 in
@@ -143,6 +167,9 @@ prepare() {
     php-amqplib) prepare_php 'require "PhpAmqpLib/autoload.php";' php_amqplib_checks.php ;;
     php-amqp) prepare_php 'exit(extension_loaded("amqp") ? 0 : 1);' php_amqp_checks.php ;;
     amqplib) prepare_node ;;
+    rabbitmq-amqp-python) prepare_amqp10_python ;;
+    rabbitmq-amqp-go) prepare_amqp10_go ;;
+    qpid-jms) prepare_jms ;;
     *) echo "no such client"; return 1 ;;
   esac
 }
