@@ -57,6 +57,8 @@ struct RouteRequest {
   bool forwarded = false;
   // Routing-slip exchanges pass the message to their alternate exchange even if a binding matches.
   bool slips_use_alternate = false;
+  // The original sections of an AMQP 1.0 message; see protocol/amqp10/stored_form.h.
+  std::string_view trailer = {};
 };
 
 enum class RouteStatus : std::uint8_t {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "exchange/content/header_fields.h"
+#include "protocol/amqp10/stored_form.h"
 #include "protocol/utf8.h"
 
 namespace leveret::exchange {
@@ -131,14 +132,15 @@ bool MessageFields::has_body() {
 
 MessageFields::BodyState MessageFields::choose_body() {
   using Result = CompressedBody::Result;
+  const std::string_view sent =
+      protocol::amqp10::unwrapped_body(request_->properties, request_->body);
   if (!decompresses_ || !is_compressed(properties().content_encoding.value_or(""))) {
-    body_ = request_->body;
+    body_ = sent;
   } else {
     // An earlier exchange may have given up at a lower limit.
     if (!decompression_ || (decompression_->result == Result::kTooLarge &&
                             decompression_->bytes_max < body_bytes_max_)) {
-      decompression_ = {compressed_.decompress(request_->body, body_bytes_max_, budget()),
-                        body_bytes_max_};
+      decompression_ = {compressed_.decompress(sent, body_bytes_max_, budget()), body_bytes_max_};
     }
     if (decompression_->result == Result::kInvalid) return BodyState::kCorrupt;
     if (decompression_->result == Result::kTooLarge) return BodyState::kTooLarge;

@@ -2,7 +2,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -33,7 +32,8 @@ class IncomingMessage {
                        std::size_t table_bytes_max);
 
   FieldTableBuilder headers_;
-  std::vector<std::string_view> annotation_names_;
+  std::vector<std::string_view>
+      names_;  // of headers that take precedence over application properties
   std::string message_id_;
   std::string correlation_id_;
   std::string reply_to_;

@@ -36,7 +36,8 @@ struct EncodedMessage {
 //
 // The bare message and the footer of a 1.0 publisher stay as they were. Headers that the broker has
 // added or changed become message annotations. There are two exceptions: a gather replaces
-// reply-to, and a user who moves another user's message removes user-id.
+// reply-to and its answer's correlation-id, and a user who moves another user's message removes
+// user-id.
 class OutgoingMessage {
  public:
   EncodedMessage encode(const StoredForm& stored, const DeliveryFacts& facts);
@@ -58,14 +59,15 @@ class OutgoingMessage {
   void write_annotations(const BasicProperties& properties, const Trailer& trailer,
                          const DeliveryFacts& facts, bool with_type);
   void write_stored_annotations(Writer& writer, const Trailer& trailer);
-  void skip_projected_headers(const BasicProperties& properties, const Trailer& trailer);
-  void write_stored_properties(const BasicProperties& properties, std::string_view section);
+  void skip_headers_of_bare_message(const Trailer& trailer);
+  // Writes nothing and returns false if the stored section is still right.
+  bool write_changed_properties(const BasicProperties& properties, std::string_view section);
   void write_converted_properties(const BasicProperties& properties,
                                   std::string_view mqtt_exchange);
   void write_application_properties(FieldTable table);
 
   std::string out_;
-  std::string address_;
+  std::string scratch_;
   FieldTableBuilder projected_;
   std::vector<NamedHeader> headers_;
 };

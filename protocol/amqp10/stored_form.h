@@ -53,6 +53,8 @@ struct DataStart {
 
 // With this `type` property, the body consists of encoded AMQP 1.0 sections.
 inline constexpr std::string_view kEncodedBodyType = "amqp-1.0";
+// MQTT has no `type`, and uses this content type instead.
+inline constexpr std::string_view kEncodedBodyContentType = "message/vnd.rabbitmq.amqp";
 
 // What rules read as the body: the content of an amqp-value that is a string or a binary, such as
 // a JMS TextMessage, and otherwise `body` itself. `properties` are those of AMQP 0-9-1, encoded.

@@ -29,6 +29,7 @@ class Contents {
   std::string problem(const RecordReader::Record& record) {
     const bool first = record.offset == 0;
     const bool ended = std::exchange(ended_, record.type == RecordType::kEnd);
+    if (!first && raises_format(record)) return "";
     if (first != (record.type == RecordType::kFileHeader)) {
       return first ? "the file header is missing" : "a second file header";
     }
@@ -39,6 +40,14 @@ class Contents {
   bool ended() const { return ended_; }
 
  private:
+  // See Journal::raise_format().
+  bool raises_format(const RecordReader::Record& record) const {
+    std::uint32_t version = 0;
+    return kind_ == FileKind::kJournal && record.type == RecordType::kFileHeader &&
+           check_file_header(record.payload, kind_, &version) == FileHeaderCheck::kGood &&
+           version >= kTrailerFormat;
+  }
+
   bool belongs(RecordType type) const {
     switch (type) {
       case RecordType::kFileHeader:

@@ -137,8 +137,7 @@ void Recovery::load(const std::vector<FileName>& files) {
   result_.state_number = loaded.newest;
   journal_first_ = loaded.state.journal_first;
   for (const FileName& file : files) {
-    if (file.kind == FileKind::kSegment)
-      segments_.adopt(file, std::min(loaded.state.format, kCompactFormat));
+    if (file.kind == FileKind::kSegment) segments_.adopt(file, loaded.state.format);
   }
   if (loaded.state.format >= kTrailerFormat) result_.journal_format = loaded.state.format;
   segments_.set_next_number(loaded.state.next_segment);

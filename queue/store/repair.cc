@@ -147,6 +147,7 @@ DiskFailure Repair::read() {
   const LoadedState loaded = load_state(disk_, files_, [](const Damage&) {});
   state_.number = loaded.newest + 1;
   state_.journal_first = recovered->next_journal_file;
+  state_.format = recovered->journal_format;
 
   boost::unordered_flat_map<const Message*, std::size_t> index;
   for (auto& [id, queue] : recovered->queues) {
@@ -270,7 +271,7 @@ DiskFailure Repair::write_journal() {
   new_journal_ = {name, std::move(*file), 0};
   RecordBatch batch;
   const auto flush = [&] { return append(&batch); };
-  batch.add(RecordType::kFileHeader, encode_file_header(FileKind::kJournal));
+  batch.add(RecordType::kFileHeader, encode_file_header(FileKind::kJournal, state_.format));
   for (JournalMessage& entry : journal_) {
     for (MessageTarget& target : entry.targets) {
       target.delivered = target.place.seq <= queues_[target.place.queue].delivered_up_to;
@@ -332,7 +333,7 @@ DiskFailure Repair::read_back() const {
 
 DiskFailure Repair::save() {
   state_.next_segment = segments_.next_number();
-  state_.format = segments_.format();
+  state_.format = std::max(state_.format, segments_.format());
   state_.synced = {new_journal_.name.number, new_journal_.end};
   std::vector<std::string> payloads;
   std::string payload;

@@ -285,7 +285,7 @@ DiskFailure Segments::remove_unneeded() {
     // A full disk may have no space for a removal: it is tried again.
     if (error && error->no_space()) return error;
     bytes_on_disk_ -= segment.bytes;
-    if (segment.format == kCompactFormat) --compact_files_;
+    if (segment.format >= kCompactFormat) --compact_files_;
     at = segments_.erase(at);
     if (error = unless_lost(disk_, name, std::move(error)); error) return error;
   }
@@ -300,7 +300,7 @@ void Segments::keep_unneeded() {
 void Segments::add(const Segment& segment) {
   const Lock lock(mutex_);
   bytes_on_disk_ += segment.bytes;
-  if (segment.format == kCompactFormat) ++compact_files_;
+  if (segment.format >= kCompactFormat) ++compact_files_;
   segments_[segment.name.number] = segment;
 }
 

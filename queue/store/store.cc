@@ -39,7 +39,11 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
   const auto to_monotonic = [shift](MonotonicMs at) { return at == kNever ? kNever : at + shift; };
   for (auto& [id, queue] : recovered_.queues) {
     last_id_ = std::max(last_id_, id);
-    for (Entry& entry : queue.entries) entry.published_at += shift;
+    for (Entry& entry : queue.entries) {
+      entry.published_at += shift;
+      // A power cut may have kept the message, but not the note that raised the format.
+      if (!entry.message->trailer().empty()) recovered_.journal_format = kTrailerFormat;
+    }
     for (Page& page : queue.pages) {
       page.location.wall_minus_monotonic = wall_minus_monotonic_;
       page.published_min = to_monotonic(page.published_min);

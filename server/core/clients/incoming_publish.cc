@@ -427,6 +427,7 @@ const std::vector<QueueId>& IncomingPublish::find_queues(queue::MessageRef* mess
   exchange::RouteRequest request{
       exchange_,         routing_key_, extra, FieldTable(headers_), (*message)->properties(),
       (*message)->body()};
+  request.trailer = (*message)->trailer();
   request.require_all = require_all_;
   request.mandatory = mandatory_;
   request.deduplicate_later = deduplicate_later;
@@ -506,6 +507,7 @@ IncomingPublish::RouteAgain IncomingPublish::route_again() const {
         const std::vector<std::string_view> extra(keys.begin(), keys.end());
         exchange::RouteRequest request{
             name, key, extra, FieldTable(headers), message.properties(), message.body()};
+        request.trailer = message.trailer();
         request.require_all = require_all;
         request.mandatory = mandatory;
         return route_message(loop, vhost, MessageSource::kClientAgain, request, queues);

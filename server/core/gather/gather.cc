@@ -126,7 +126,9 @@ queue::MessageRef Gather::take_answer(std::string* headers) {
   append_answer_headers(expected_, received_, headers);
   properties.headers = protocol::FieldTable(*headers);
   properties.correlation_id = request_.correlation_id;
-  return queue::create_message(parts, properties, body);
+  const std::string encoded = protocol::encode_properties(properties);
+  parts.properties = encoded;
+  return queue::Message::create(parts, body, chosen_ ? chosen_->trailer() : "");
 }
 
 queue::MessageRef request_as_sent(const Gather& gather, const queue::Message& message) {

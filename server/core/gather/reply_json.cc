@@ -5,6 +5,7 @@
 #include <optional>
 #include <string_view>
 
+#include "protocol/amqp10/stored_form.h"
 #include "protocol/base/base64.h"
 #include "protocol/utf8.h"
 #include "queue/message_view.h"
@@ -124,7 +125,8 @@ bool append_reply_json(const queue::Message& reply, std::size_t size_max, std::s
   const std::size_t size_before = out->size();
   *out += R"({"properties":)";
   append_properties_json(queue::MessageView(reply), out);
-  if (out->size() < size_max && append_body_json(reply.body(), size_max - out->size(), out)) {
+  const std::string_view body = protocol::amqp10::unwrapped_body(reply.properties(), reply.body());
+  if (out->size() < size_max && append_body_json(body, size_max - out->size(), out)) {
     *out += '}';
     if (out->size() <= size_max) return true;
   }

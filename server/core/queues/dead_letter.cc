@@ -204,9 +204,10 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   properties.expiration.reset();
   const std::vector<std::string_view> extra = history.cc_keys();
   std::string encoded = properties.encode();
-  Routed routed = find_targets(letter, *vhost,
-                               {letter.exchange, letter.key(), extra, *properties.headers, encoded,
-                                dead.body(), false, probe});
+  exchange::RouteRequest request{letter.exchange, letter.key(), extra, *properties.headers,
+                                 encoded,         dead.body(),  false, probe};
+  request.trailer = dead.trailer();
+  Routed routed = find_targets(letter, *vhost, request);
   Route route{std::move(history), std::move(encoded), targets_, std::move(routed)};
   if (probe) {
     route.events = routes_of(loop_).router().events();
@@ -260,6 +261,7 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  protocol::FieldTable(resumed.headers),
                                  resumed.message->properties(),
                                  resumed.message->body()};
+  request.trailer = resumed.message->trailer();
   const Routed routed = find_targets(letter, *vhost, request);
   if (routed.too_costly) return true;
   routed.update_slip(&resumed.message);

@@ -121,8 +121,12 @@ exchange::SlipChange slip_change_after(const VhostView& vhost, MessageSource sou
 }  // namespace
 
 exchange::RouteRequest route_request_of(const queue::Message& message, std::string_view exchange) {
-  return {exchange,      message.routing_key(), {}, headers_of(message), message.properties(),
-          message.body()};
+  return {.exchange = exchange,
+          .routing_key = message.routing_key(),
+          .headers = headers_of(message),
+          .properties = message.properties(),
+          .body = message.body(),
+          .trailer = message.trailer()};
 }
 
 queue::MessageRef with_changed_slip(const queue::Message& message, exchange::SlipChange change) {

@@ -1,6 +1,7 @@
 #include "server/core/queues/message_field_reader.h"
 
 #include "config/model/router_settings.h"
+#include "protocol/amqp10/stored_form.h"
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/ingress.h"
 
@@ -39,13 +40,15 @@ config::rule::FieldSource& MessageFieldReader::open_returned(const queue::Messag
 config::rule::Value MessageFieldReader::read_large_body(const queue::Message& message,
                                                         const config::rule::Field& field) {
   using Kind = config::rule::Field::Kind;
-  if (message.body_size() <= rule_body_bytes_max()) return {};
+  const std::string_view body =
+      protocol::amqp10::unwrapped_body(message.properties(), message.body());
+  if (body.size() <= rule_body_bytes_max()) return {};
   if (field.kind == Kind::kBody) {
     spend(message.body_size());
-    return config::rule::Value::of_text(message.body());
+    return config::rule::Value::of_text(body);
   }
   if (field.kind != Kind::kJson) return {};
-  const config::rule::Value value = large_json_.find(message.body(), field);
+  const config::rule::Value value = large_json_.find(body, field);
   spend(large_json_.bytes_read());
   return value;
 }

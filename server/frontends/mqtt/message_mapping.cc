@@ -4,6 +4,8 @@
 #include <set>
 
 #include "config/model/arguments.h"
+#include "protocol/amqp10/address.h"
+#include "protocol/amqp10/stored_form.h"
 #include "protocol/base/words.h"
 #include "protocol/big_endian.h"
 #include "protocol/limits.h"
@@ -241,7 +243,8 @@ Envelope envelope_of(const queue::Message& message) {
   return envelope;
 }
 
-void append_mqtt_properties(const queue::Message& message, TopicStyle style, std::int64_t wall_ms,
+void append_mqtt_properties(const queue::Message& message, TopicStyle style,
+                            std::string_view mqtt_exchange, std::int64_t wall_ms,
                             std::int64_t waited_ms, std::string* list) {
   if (is_plain(message.properties())) return;
   const queue::MessageView properties(message);
@@ -252,6 +255,8 @@ void append_mqtt_properties(const queue::Message& message, TopicStyle style, std
 
   auto type = properties.content_type;
   if (!type) type = header_bytes(headers, kContentTypeHeader);
+  if (properties.type == protocol::amqp10::kEncodedBodyType)
+    type = protocol::amqp10::kEncodedBodyContentType;
   if (type && wire::is_safe_string(*type))
     wire::append_property(list, {PropertyId::kContentType, 0, *type});
 
@@ -259,6 +264,11 @@ void append_mqtt_properties(const queue::Message& message, TopicStyle style, std
   auto response = header_bytes(headers, kResponseTopicHeader);
   if (const auto key = header_bytes(headers, kReplyTopicHeader); key && !response)
     response = style.to_topic(*key, &scratch);
+  std::optional<protocol::amqp10::Address> address;
+  if (!response && properties.reply_to.value_or("").starts_with("/exchanges/"))
+    address = protocol::amqp10::parse_address(properties.reply_to.value_or(""));
+  if (address && address->exchange == mqtt_exchange)
+    response = style.to_topic(address->key, &scratch);
   if (response && wire::is_safe_string(*response) && wire::is_valid_topic(*response))
     wire::append_property(list, {PropertyId::kResponseTopic, 0, *response});
 

@@ -79,7 +79,9 @@ struct Envelope {
 Envelope envelope_of(const queue::Message& message);
 
 // Appends the message's MQTT 5 properties to *list. `waited_ms`: its time in the queue.
-void append_mqtt_properties(const queue::Message& message, TopicStyle style, std::int64_t wall_ms,
+// An AMQP 1.0 reply address of `mqtt_exchange` becomes the response topic.
+void append_mqtt_properties(const queue::Message& message, TopicStyle style,
+                            std::string_view mqtt_exchange, std::int64_t wall_ms,
                             std::int64_t waited_ms, std::string* list);
 
 // A retained message, or one of a shared subscription, is put into a session's queue together with

@@ -30,7 +30,8 @@ wire::Publish compose_publish(MqttConnection& connection, const Delivery& delive
   scratch.properties.clear();
   if (agreed.version == wire::Version::k5) {
     const Loop& loop = connection.loop();
-    append_mqtt_properties(message, agreed.style, message.expiration_ms() < 0 ? 0 : loop.wall_ms(),
+    append_mqtt_properties(message, agreed.style, connection.settings().mqtt.exchange,
+                           message.expiration_ms() < 0 ? 0 : loop.wall_ms(),
                            loop.now() - delivery.published_at, &scratch.properties);
     for (const std::uint32_t id : delivery.subscription_ids)
       wire::append_property(&scratch.properties, {wire::PropertyId::kSubscriptionId, id});

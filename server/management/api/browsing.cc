@@ -322,7 +322,7 @@ class Relocation {
       }
       messages.push_back(sender_.prepare(entry.message, origin, name));
       footprint += messages.back()->footprint();
-      body_bytes += messages.back()->body_size();
+      body_bytes += messages.back()->charged_bytes();
     }
     sender_.wait_for_rates(messages.size(), body_bytes);
     if (const Alarms::State alarms = alarm_state(call_.node);

@@ -166,7 +166,7 @@ void Restoration::send(std::vector<Copy>* copies) {
   for (Copy& copy : *copies) {
     if (!copy.problem.empty()) continue;
     ++messages;
-    body_bytes += copy.message->body_size();
+    body_bytes += copy.message->charged_bytes();
     for (const QueueId& id : copy.queues) by_queue[id].push_back(&copy);
   }
   sender_.wait_for_rates(messages, body_bytes);
