@@ -97,7 +97,7 @@ def fails(text, action, *arguments):
     try:
         action(*arguments)
     except BaseException as error:  # Some of the client's errors are no Exception.
-        assert text in f"{type(error).__name__} {error}", f"got {error!r}, wanted {text}"
+        assert text in repr(error), f"got {error!r}, wanted {text}"
     else:
         raise AssertionError(f"no error, wanted {text}")
 
