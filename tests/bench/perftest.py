@@ -229,20 +229,8 @@ def measure_connections(broker: Broker, _: str, options: argparse.Namespace) -> 
         return describe(result()["cycles_per_s"] * options.seconds, options.seconds, before, CpuTime(broker.pid))
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binaries", nargs="*", type=Path, default=[ROOT / "build/release/server/leveret"],
-                        metavar="LEVERET", help="binaries to start; leveret-bench must be next to the first")
-    parser.add_argument("--against", type=parse_broker, metavar="PORT:PID[:TLS_PORT]",
-                        help=f"also measure a broker that runs on {HOST} and accepts guest/guest")
-    parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases that match")
-    parser.add_argument("--seconds", type=int, default=6, help="length of a measurement (default: 6)")
-    parser.add_argument("--warm-up", type=int, default=5, help="seconds of PerfTest that do not count (default: 5)")
-    parser.add_argument("--rounds", type=int, default=1, help="measurements per case and broker (default: 1)")
-    options = parser.parse_args()
-    cases = {case: partial(measure_perftest, case) for case in PERFTEST_CASES} | {
-        "fill and drain": measure_fill_and_drain, "fill with a neighbour": measure_neighbour,
-        "connect and close": measure_connections}
+def compare(cases: dict[str, Callable[..., str]], parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
+    """Runs the chosen cases on each broker in turn."""
     chosen = [case for case in cases if re.search(options.only, case)]
     if not chosen:
         parser.error(f"--only matches none of these cases: {'; '.join(cases)}")
@@ -260,6 +248,23 @@ def main():
                 with start() as broker, unique_name(broker) as name:
                     print(f"  {label:{max(map(len, brokers))}} {cases[case](broker, name, options)}; "
                           f"peak memory {peak_memory_mib(broker.pid):.0f} MiB", flush=True)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binaries", nargs="*", type=Path, default=[ROOT / "build/release/server/leveret"],
+                        metavar="LEVERET", help="binaries to start; leveret-bench must be next to the first")
+    parser.add_argument("--against", type=parse_broker, metavar="PORT:PID[:TLS_PORT]",
+                        help=f"also measure a broker that runs on {HOST} and accepts guest/guest")
+    parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases that match")
+    parser.add_argument("--seconds", type=int, default=6, help="length of a measurement (default: 6)")
+    parser.add_argument("--warm-up", type=int, default=5, help="seconds of PerfTest that do not count (default: 5)")
+    parser.add_argument("--rounds", type=int, default=1, help="measurements per case and broker (default: 1)")
+    options = parser.parse_args()
+    cases = {case: partial(measure_perftest, case) for case in PERFTEST_CASES} | {
+        "fill and drain": measure_fill_and_drain, "fill with a neighbour": measure_neighbour,
+        "connect and close": measure_connections}
+    compare(cases, parser, options)
 
 
 if __name__ == "__main__":
