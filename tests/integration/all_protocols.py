@@ -2,6 +2,7 @@
 import contextlib
 import json
 
+import amqp10_wire
 import amqp_wire
 import mqtt_wire
 import pytest
@@ -26,6 +27,11 @@ class Node:
         connection = amqp_wire.connect(self.daemon.address, user=user, **options)
         self.cleanup.callback(connection.socket.close)
         return connection.channel()
+
+    def amqp10(self, user="guest", **options):
+        client = amqp10_wire.Client(self.daemon.address, user, **options)
+        self.cleanup.callback(client.drop)
+        return client
 
     def mqtt(self, client_id="", user="guest", **options):
         address = mqtt_wire.mqtt_address(self.daemon.output())

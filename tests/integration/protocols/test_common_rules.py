@@ -1,10 +1,12 @@
 """Each rule of the client layer, through every way into the broker. A new protocol adds one class to the table."""
+import functools
 import time
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote
 
 import pytest
 from all_protocols import configuration, start_node  # noqa: F401
+from amqp10_wire import ACCEPTED, RELEASED, Ended, exchange_address
 from amqp_wire import ClosedByBroker
 from auth_mocks import serve
 from management import EVERYTHING, Api, eventually
@@ -48,6 +50,35 @@ class AmqpTransaction(Amqp):
         self.channel.publish("amq.topic", key, body)
         self.channel.send("tx.commit")
         return self.answer("tx.commit-ok") is not None
+
+
+class Amqp10:
+    """It keeps its links, so that a check at the attach alone is not enough."""
+
+    def __init__(self, node):
+        self.client = node.amqp10("app")
+        self.sender = functools.cache(self.client.sender)
+
+    def send(self, address, body):
+        return self.sender(address).send(body)
+
+    def publish(self, key, body="gone"):
+        try:
+            # Only this protocol tells every publisher that a message had no route.
+            return self.send(exchange_address("amq.topic", key), body.encode()) in (ACCEPTED, RELEASED)
+        except Ended:
+            return False
+
+    def subscribe(self):
+        self.link = self.client.receiver("/topic/t", credit=10)
+
+    def await_end(self):
+        return self.link.ended().description
+
+
+class Amqp10WithoutTarget(Amqp10):
+    def send(self, address, body):
+        return self.sender(None).send(body, address=address)
 
 
 class Mqtt:
@@ -114,10 +145,10 @@ class Will:
         self.node.mqtt("", "app", will=(key, {})).close()
 
 
-ANSWERED = [Amqp, AmqpTransaction, Mqtt, Stomp, StompTransaction, Http]
+ANSWERED = [Amqp, AmqpTransaction, Amqp10, Amqp10WithoutTarget, Mqtt, Stomp, StompTransaction, Http]
 answered_publishers = pytest.mark.parametrize("way", ANSWERED)
 publishers = pytest.mark.parametrize("way", [*ANSWERED, Will])
-consumers = pytest.mark.parametrize("way", [Amqp, Mqtt, MqttGroup, Stomp])
+consumers = pytest.mark.parametrize("way", [Amqp, Amqp10, Mqtt, MqttGroup, Stomp])
 FULL_DISK = {"disk_free_limit": "4000000TiB"}
 
 
