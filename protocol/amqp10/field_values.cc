@@ -73,7 +73,6 @@ std::optional<FieldValue> value_as_field(const Value& described, int depth, std:
     case Type::kUuid:
       return FieldValue{'S', storage = uuid_urn(payload)};
     case Type::kBinary:
-      return FieldValue{'x', payload};
     case Type::kString:
     case Type::kSymbol:
       return FieldValue{'S', payload};
@@ -111,7 +110,7 @@ std::string map_as_table(const Value& map, int depth) {
 
 Writer& write_nested_table(Writer& writer, FieldTable table, Type key_type, int depth);
 
-Writer& write_nested_field(Writer& writer, const FieldValue& value, int depth) {
+Writer& write_nested_field(Writer& writer, const FieldValue& value, Type key_type, int depth) {
   if (depth >= kConvertedDepthMax && (value.table() || value.array())) return writer.null();
   const char* const at = value.payload.data();
   switch (value.type) {
@@ -149,10 +148,11 @@ Writer& write_nested_field(Writer& writer, const FieldValue& value, int depth) {
     case 'x':
       return writer.binary(value.payload);
     case 'F':
-      return write_nested_table(writer, value.entries(), Type::kString, depth);
+      return write_nested_table(writer, value.entries(), key_type, depth);
     case 'A': {
       const auto list = writer.begin_list();
-      for (const FieldValue& item : value.items()) write_nested_field(writer, item, depth + 1);
+      for (const FieldValue& item : value.items())
+        write_nested_field(writer, item, key_type, depth + 1);
       return writer.end(list);
     }
     default:
@@ -165,12 +165,13 @@ Writer& write_nested_table(Writer& writer, FieldTable table, Type key_type, int 
   for (const auto& entry : table) {
     // A client could not decode the map with such a key.
     if (!valid_utf8(entry.name)) continue;
-    if (key_type == Type::kSymbol) {
+    const bool is_ascii = std::ranges::all_of(entry.name, [](unsigned char c) { return c < 0x80; });
+    if (key_type == Type::kSymbol && is_ascii) {
       writer.symbol(entry.name);
     } else {
       writer.string(entry.name);
     }
-    write_nested_field(writer, entry.value, depth + 1);
+    write_nested_field(writer, entry.value, key_type, depth + 1);
   }
   return writer.end(map);
 }
@@ -198,7 +199,7 @@ std::string uuid_urn(std::string_view bytes) {
 }
 
 void write_field(Writer& writer, const FieldValue& value) {
-  write_nested_field(writer, value, 0);
+  write_nested_field(writer, value, Type::kSymbol, 0);
 }
 
 void write_field_table(Writer& writer, FieldTable table, Type key_type) {

@@ -11,7 +11,7 @@
 namespace leveret::protocol::amqp10 {
 
 // Adds an entry to a table. Numbers keep their type, except that a ulong becomes a long.
-// Strings, symbols, chars and UUIDs become long strings, a binary becomes a byte array, and a
+// Strings, symbols, chars, UUIDs and (as in RabbitMQ) binaries become long strings, and a
 // timestamp is rounded down to seconds. Lists and arrays become arrays. Descriptors are dropped.
 // Returns false, and adds nothing, if the name exceeds 255 bytes or 0-9-1 cannot hold the value:
 // a decimal, a number that is not finite, a ulong from 2^63, or a time before 1970.
@@ -24,8 +24,10 @@ std::string uuid_urn(std::string_view bytes);
 
 // Writes exactly one value. A long string that is not UTF-8 becomes a binary, a decimal becomes a
 // double, and an array becomes a list. Tables and arrays that are nested too deeply become null.
+// The keys of a table become symbols, as in RabbitMQ.
 void write_field(Writer& writer, const FieldValue& value);
-// Writes a map whose keys are strings or symbols. The keys of nested maps are strings.
+// Writes a map with strings or symbols as keys, at every level. A symbol must be ASCII, so any
+// other key is a string.
 void write_field_table(Writer& writer, FieldTable table, Type key_type = Type::kString);
 
 }  // namespace leveret::protocol::amqp10
