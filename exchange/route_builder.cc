@@ -304,6 +304,18 @@ std::vector<Binding> RouteBuilder::bindings_to(std::string_view destination, boo
   return to_bindings(record == nullptr ? nullptr : &record->incoming, state_->bindings, cursor);
 }
 
+std::vector<Binding> RouteBuilder::bindings_like(const Binding& like) const {
+  const ExchangeRecord* source = state_->find_exchange(like.source);
+  const Endpoint* destination = state_->find_endpoint(like.destination, like.to_exchange);
+  std::vector<Binding> found;
+  if (destination == nullptr) return found;
+  for (const BindingRecord& record : destination->incoming) {
+    if (record.source == source && record.routing_key.view() == like.routing_key)
+      found.push_back(record.to_binding());
+  }
+  return found;
+}
+
 bool RouteBuilder::has_ambiguous_types(const Binding& binding) const {
   const ExchangeRecord* source = state_->find_exchange(binding.source);
   return source != nullptr && !binding.arguments.empty() &&

@@ -67,6 +67,8 @@ class RouteBuilder {
                                      BindingCursor* cursor = nullptr) const;
   std::vector<Binding> bindings_to(std::string_view destination, bool to_exchange,
                                    BindingCursor* cursor = nullptr) const;
+  // Those with the same source, destination and key. It visits every binding of the destination.
+  std::vector<Binding> bindings_like(const Binding& like) const;
   std::size_t binding_count() const;
   // Whether this binding or one of its source has an argument whose type JSON does not preserve,
   // such as a 32-bit integer. If not, find() also finds every binding that is the same as JSON.

@@ -167,21 +167,22 @@ void ClientContext::declare_queue(QueueDeclaration wanted, bool with_counts,
       },
       [this, name = wanted.name, with_counts, then = std::move(then)](const QueueDeclared& result) {
         if (result.error || !with_counts) return then({result.error, name});
-        count_messages(name, result.id, then);
+        count_messages(name, result, then);
       });
 }
 
-void ClientContext::count_messages(const std::string& name, const QueueId& id,
+void ClientContext::count_messages(const std::string& name, const QueueDeclared& declared,
                                    Callback<DeclaredQueue> then) {
   ask_queue<queue::QueueCounts>(
-      connection_, id,
+      connection_, declared.id,
       [](QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply({});
         host->touch();
         reply(host->counts());
       },
-      [name, then = std::move(then)](const queue::QueueCounts& counts) {
-        then({std::nullopt, name, counts.ready, counts.consumers});
+      [name, description = declared.description,
+       then = std::move(then)](const queue::QueueCounts& counts) {
+        then({std::nullopt, name, counts.ready, counts.consumers, description});
       });
 }
 
@@ -291,6 +292,18 @@ void ClientContext::list_bindings(const ReadableQueue& queue,
                             : vhost->routes.bindings_to(queue.name(), /*to_exchange=*/false));
   };
   ask_control<Found>(connection_, search, std::move(then));
+}
+
+void ClientContext::find_bindings(const exchange::Binding& like, Callback<FoundBindings> then) {
+  if (auto refusal = access().bind(like)) return then({refusal});
+  const auto search = [name = vhost_name(), like](Control& control,
+                                                  const Reply<FoundBindings>& reply) {
+    FoundBindings found;
+    if (const Vhost* vhost = control.vhosts.find(name))
+      found.bindings = vhost->routes.bindings_like(like);
+    reply(control.loop, std::move(found));
+  };
+  ask_control<FoundBindings>(connection_, search, std::move(then));
 }
 
 protocol::AmqpError header_too_large_error(const queue::Message& message, std::uint32_t frame_max) {

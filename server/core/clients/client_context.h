@@ -105,12 +105,19 @@ class ClientContext {
   void delete_exchange(std::string_view name, bool if_unused, Callback<ErrorResult> then);
   void change_binding(exchange::Binding binding, bool add, Callback<ErrorResult> then);
   void list_bindings(const ReadableQueue& queue, Callback<std::vector<exchange::Binding>> then);
+  struct FoundBindings {
+    ErrorResult error;
+    std::vector<exchange::Binding> bindings = {};
+  };
+  // Those that differ from `like` only in their arguments. It needs the permissions to bind.
+  void find_bindings(const exchange::Binding& like, Callback<FoundBindings> then);
 
   struct DeclaredQueue {
     ErrorResult error;
     std::string name = {};
     std::uint64_t ready = 0;
     std::uint64_t consumers = 0;
+    QueueDescription description = {};  // only with counts
   };
   // The broker names a queue whose name is empty. Without `with_counts` the answer comes sooner,
   // and its counts are 0.
@@ -134,7 +141,8 @@ class ClientContext {
   friend class AccessMonitor;
 
   void declare_reply_address(const std::string& name, Callback<DeclaredQueue> then);
-  void count_messages(const std::string& name, const QueueId& id, Callback<DeclaredQueue> then);
+  void count_messages(const std::string& name, const QueueDeclared& declared,
+                      Callback<DeclaredQueue> then);
 
   Connection& connection_;
   Identity identity_;

@@ -26,6 +26,7 @@ protocol::AmqpError inequivalent_flag(const char* key, const std::string& name,
 
 ErrorResult compare_queue(const Vhost& vhost, const QueueRecord& record,
                           const QueueDeclaration& wanted) {
+  if (wanted.passive && wanted.ignores_owner) return std::nullopt;
   const bool owner_matches = record.exclusive ? record.owner == wanted.connection : true;
   if (!owner_matches || (!wanted.passive && record.exclusive != wanted.exclusive)) {
     return config::locked_error(wanted.name, vhost.name);
@@ -65,6 +66,17 @@ void log_legacy_difference(const Vhost& vhost, QueueRecord& record,
           "a queue from an earlier release keeps its arguments; use a policy, or delete the "
           "queue and declare it again: {}",
           difference->text);
+}
+
+QueueDeclared successful_declaration(const QueueRecord& record, bool is_new) {
+  return {std::nullopt,
+          record.id,
+          {.is_new = is_new,
+           .durable = record.durable || record.declared_durable,
+           .exclusive = record.exclusive,
+           .auto_delete = record.auto_delete,
+           .type = record.from_arguments->type,
+           .arguments = record.arguments}};
 }
 
 std::uint16_t choose_home(Control& control, const QueueDeclaration& wanted) {
@@ -129,8 +141,8 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
     log_legacy_difference(*vhost, record, wanted);
     // The queue may have been created a moment ago, and not yet be stored and known to every loop.
     control.turn.wait_for_pending(
-        [reply, id = record.id](Loop& loop) {
-          reply(loop, {std::nullopt, id});
+        [reply, result = successful_declaration(record, /*is_new=*/false)](Loop& loop) {
+          reply(loop, result);
         },
         [&control, wanted, reply](const protocol::AmqpError&) {
           declare_queue(control, wanted, reply);
@@ -150,8 +162,8 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
     return reply(control.loop, {std::move(error), {}});
   const QueueRecord& created = vhost->queues[wanted.name];
   control.turn.wait(
-      [reply, id = created.id](Loop& loop) {
-        reply(loop, {std::nullopt, id});
+      [reply, result = successful_declaration(created, /*is_new=*/true)](Loop& loop) {
+        reply(loop, result);
       },
       [&control, wanted, reply, stores = created.store_id != 0](const protocol::AmqpError& error) {
         stores ? reply(control.loop, {error, {}}) : declare_queue(control, wanted, reply);
@@ -188,6 +200,7 @@ ErrorResult create_queue(Control& control, Vhost& vhost, const QueueDeclaration&
 void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, QueueRecord record) {
   record.id = control.homes.take_queue_id(final_home(control, wanted));
   record.durable = wanted.durable;
+  record.declared_durable = wanted.declared_durable;
   record.exclusive = wanted.exclusive;
   record.auto_delete = wanted.auto_delete;
   record.arguments = wanted.arguments;

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 
+#include "config/model/arguments.h"
 #include "config/model/definitions.h"
 #include "exchange/route_builder.h"
 #include "protocol/amqp_error.h"
@@ -46,11 +47,26 @@ struct QueueDeclaration {
   config::Origin origin = config::Origin::kClient;
   // The answer if there is no such queue yet: its user may not make one with these arguments.
   std::optional<protocol::AmqpError> refusal_if_new;
+  // An exclusive queue is never durable, but AMQP 1.0 reports what its client has asked for.
+  bool declared_durable = false;
+  // With `passive`: the exclusive queue of another connection is found, too.
+  bool ignores_owner = false;
+};
+
+// How a queue was declared.
+struct QueueDescription {
+  bool is_new = false;  // this declaration has created it
+  bool durable = false;
+  bool exclusive = false;
+  bool auto_delete = false;
+  config::QueueType type = config::QueueType::kClassic;
+  std::string arguments = {};
 };
 
 struct QueueDeclared {
   std::optional<protocol::AmqpError> error;
   QueueId id;
+  QueueDescription description = {};
 };
 
 struct DeleteQueue {

@@ -42,6 +42,7 @@ struct ExchangeRecord {
 struct QueueRecord {
   QueueId id;
   bool durable = false;
+  bool declared_durable = false;  // see QueueDeclaration
   bool exclusive = false;
   bool auto_delete = false;
   std::string arguments;
