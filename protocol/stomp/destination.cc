@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "protocol/amqp10/address.h"
 #include "protocol/base/words.h"
 #include "protocol/limits.h"
 #include "protocol/utf8.h"
@@ -110,6 +111,13 @@ void format_destination(std::string_view exchange, std::string_view key,
 std::string format_reply_to(std::string_view reply_to) {
   for (const auto& known : kDestinationPrefixes) {
     if (reply_to.starts_with(known.first)) return std::string(reply_to);
+  }
+  // An AMQP 1.0 client may ask for its reply through an exchange.
+  if (const auto address =
+          reply_to.starts_with("/exchanges/") ? amqp10::parse_address(reply_to) : std::nullopt) {
+    std::string destination;
+    format_destination(address->exchange, address->key, "", &destination);
+    return destination;
   }
   return std::string(kReplyQueuePrefix).append(reply_to);
 }

@@ -190,12 +190,14 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return std::nullopt;
   const queue::Message& dead = *letter.effect.message;
   queue::MessageEditor properties(dead);
-  DeathHistory history = DeathHistory::after(properties, {.queue = letter.queue,
-                                                          .reason = letter.effect.reason,
-                                                          .exchange = dead.exchange(),
-                                                          .routing_key = dead.routing_key(),
-                                                          .seconds = loop_.wall_ms() / 1000,
-                                                          .keep_cc = !letter.has_routing_key});
+  DeathHistory history =
+      DeathHistory::after(properties, {.queue = letter.queue,
+                                       .reason = letter.effect.reason,
+                                       .exchange = dead.exchange(),
+                                       .routing_key = dead.routing_key(),
+                                       .seconds = loop_.wall_ms() / 1000,
+                                       .keep_cc = !letter.has_routing_key,
+                                       .with_last_time = !dead.trailer().empty()});
   properties.headers = protocol::FieldTable(history.headers());
   const auto slip_headers = exchange::keep_slip_destination(
       *vhost->routes, {dead.exchange(), dead.routing_key(), {}, *properties.headers}, letter.key(),

@@ -53,15 +53,17 @@ std::string new_entry(const protocol::BasicProperties& properties, FieldTable he
 }
 
 // The entry again with its count raised, all else as it was.
-std::string counted_entry(FieldTable entry, std::int64_t count) {
+std::string counted_entry(FieldTable entry, std::int64_t count, const Death& death) {
   FieldTableBuilder raised;
   for (const auto& field : entry) {
     if (field.name == "count") {
       raised.int64("count", count);
-    } else {
+    } else if (!death.with_last_time || field.name != "last-time") {
       raised.value(field.name, field.value);
     }
   }
+  if (death.with_last_time)
+    raised.timestamp("last-time", static_cast<std::uint64_t>(death.seconds));
   return raised.take();
 }
 
@@ -101,7 +103,7 @@ DeathHistory DeathHistory::after(const protocol::BasicProperties& properties, co
   std::optional<FieldTable> replaced;
   const std::string rest = others(before, death, &count, &replaced);
   std::string deaths;
-  protocol::append_array_table(deaths, replaced ? counted_entry(*replaced, count + 1)
+  protocol::append_array_table(deaths, replaced ? counted_entry(*replaced, count + 1, death)
                                                 : new_entry(properties, before, death));
   deaths += rest;
 

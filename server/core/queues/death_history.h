@@ -19,6 +19,8 @@ struct Death {
   std::int64_t seconds = 0;  // since 1970
   // False: the dead-letter routing key replaces the CC keys, and the header goes.
   bool keep_cc = true;
+  // A repeated death gets the field last-time, which only AMQP 1.0 has.
+  bool with_last_time = false;
 };
 
 // The x-death header: where and why a message died, newest first, one entry for each queue and

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/base/clock.h"
 #include "queue/message.h"
 #include "server/runtime/loop/mail.h"
 

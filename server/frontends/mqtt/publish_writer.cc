@@ -30,7 +30,7 @@ wire::Publish compose_publish(MqttConnection& connection, const Delivery& delive
   scratch.properties.clear();
   if (agreed.version == wire::Version::k5) {
     const Loop& loop = connection.loop();
-    append_mqtt_properties(message, agreed.style, connection.settings().mqtt.exchange,
+    append_mqtt_properties(message, agreed.style, connection.options().exchange,
                            message.expiration_ms() < 0 ? 0 : loop.wall_ms(),
                            loop.now() - delivery.published_at, &scratch.properties);
     for (const std::uint32_t id : delivery.subscription_ids)
