@@ -22,12 +22,7 @@ constexpr std::uint64_t kNodeWork = 8;
 constexpr std::uint64_t kComparedBytesPerUnit = 16;
 constexpr std::uint64_t kConvertedByteWork = 2;
 
-Truth compared(Operator op, const Value& a, const Value& b, WorkBudget& budget) {
-  if (!budget.spend(std::min(a.text.size(), b.text.size()) / kComparedBytesPerUnit)) {
-    return Truth::kUnknown;
-  }
-  const std::partial_ordering order = compare(a, b);
-  if (order == std::partial_ordering::unordered) return Truth::kUnknown;
+Truth truth_of_order(Operator op, std::partial_ordering order) {
   switch (op) {
     case Operator::kEqual:
       return known(std::is_eq(order));
@@ -42,6 +37,28 @@ Truth compared(Operator op, const Value& a, const Value& b, WorkBudget& budget) 
     default:
       return known(std::is_neq(order));
   }
+}
+
+// dialects.h lists the differences.
+[[gnu::noinline]] Truth compared_in_dialect(Dialect dialect, Operator op, const Value& a,
+                                            const Value& b) {
+  if (a.kind == Value::Kind::kNull || b.kind == Value::Kind::kNull) return Truth::kUnknown;
+  std::partial_ordering order = compare(a, b);
+  if (order == std::partial_ordering::unordered)
+    return known(dialect == Dialect::kAmqpSql && op == Operator::kNotEqual);
+  if (a.kind == Value::Kind::kBoolean && op > Operator::kNotEqual) return Truth::kFalse;
+  // See Value::of_unsigned().
+  if (std::is_eq(order) && a.kind == b.kind) order = a.integer <=> b.integer;
+  return truth_of_order(op, order);
+}
+
+Truth compared(Dialect dialect, Operator op, const Value& a, const Value& b, WorkBudget& budget) {
+  if (!budget.spend(std::min(a.text.size(), b.text.size()) / kComparedBytesPerUnit)) {
+    return Truth::kUnknown;
+  }
+  if (dialect != Dialect::kNative) return compared_in_dialect(dialect, op, a, b);
+  const std::partial_ordering order = compare(a, b);
+  return order == std::partial_ordering::unordered ? Truth::kUnknown : truth_of_order(op, order);
 }
 
 // Integer arithmetic is exact while the result is an integer of 64 bits. Otherwise it uses doubles.
@@ -78,6 +95,17 @@ Value remainder_of(const Value& a, const Value& b, WorkBudget& budget) {
   const double bits = std::max(0.0, std::logb(a.real) - std::logb(b.real));
   budget.spend(kNodeWork * static_cast<std::uint64_t>(bits));
   return Value::of_real(std::fmod(a.real, b.real));
+}
+
+// For / and %.
+Value divide_in_dialect(const Expression& part, const Value& a, const Value& b,
+                        WorkBudget& budget) {
+  const bool are_integers = a.kind == Value::Kind::kInteger && b.kind == Value::Kind::kInteger;
+  if (part.op == Operator::kRemainder) return are_integers ? remainder_of(a, b, budget) : Value{};
+  if (!a.is_number() || !b.is_number() || b.real == 0) return {};
+  if (part.dialect != Dialect::kJms || !are_integers) return Value::of_real(a.real / b.real);
+  // INT64_MIN / -1 would trap.
+  return b.integer == -1 ? calculate(part.op, a, b) : Value::of_integer(a.integer / b.integer);
 }
 
 // The evaluation of one rule for one message.
@@ -125,6 +153,8 @@ class Evaluation {
     const Value a = value_of(part.operands[0]);
     const Value b = value_of(part.operands[1]);
     if (mismatches_ != nullptr) check_types(part.operands[0], a, part.operands[1], b);
+    if (part.op >= Operator::kDivide && part.dialect != Dialect::kNative)
+      return divide_in_dialect(part, a, b, budget_);
     return part.op == Operator::kRemainder ? remainder_of(a, b, budget_) : calculate(part.op, a, b);
   }
 
@@ -188,7 +218,7 @@ class Evaluation {
       const TextStack::Scope operand_scope(message_.texts());
       const Value other = value_of(part.operands[i]);
       if (mismatches_ != nullptr) check_types(part.operands[0], value, part.operands[i], other);
-      if (op != Operator::kLike) return compared(op, value, other, budget_);
+      if (op != Operator::kLike) return compared(part.dialect, op, value, other, budget_);
       if (value.kind != Value::Kind::kText) return Truth::kUnknown;
       return known(like_matches(other.text, value.text, budget_));
     };
@@ -203,6 +233,8 @@ class Evaluation {
         for (std::size_t i = 1; i < part.operands.size() && result != Truth::kTrue; ++i) {
           result = std::max(result, with_operand(Operator::kEqual, i));
         }
+        if (part.dialect != Dialect::kNative && value.kind != Value::Kind::kNull)
+          return known(result == Truth::kTrue);
         return result;
       }
       default:

@@ -21,6 +21,12 @@ std::string fingerprint(const Expression& rule) {
   std::string inner;
   if (rule.op == Operator::kConstant) inner = spelling(rule.constant);
   if (rule.field) inner = static_cast<char>(rule.field->kind) + rule.field->name;
+  // In a dialect, 7 / 2 and 7 / 2.0 may differ. See also Value::of_unsigned().
+  if (rule.dialect != Dialect::kNative) {
+    inner.insert(0, std::string{'#', static_cast<char>(rule.dialect),
+                                static_cast<char>(rule.constant.kind)} +
+                        std::to_string(rule.constant.integer) + ":");
+  }
   for (const Expression& operand : rule.operands) inner += fingerprint(operand);
   return static_cast<char>(rule.op) + std::to_string(inner.size()) + ":" + inner;
 }

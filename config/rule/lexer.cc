@@ -39,7 +39,8 @@ Token number(std::string_view rest) {
   std::size_t size = 1;
   for (; size < rest.size(); ++size) {
     const char c = rest[size];
-    const bool sign_of_exponent = (c == '+' || c == '-') && capital(rest[size - 1]) == 'E';
+    const bool sign_of_exponent =
+        (c == '+' || c == '-') && capital(rest[size - 1]) == 'E' && capital(rest[1]) != 'X';
     if (!is_digit(c) && c != '.' && !sign_of_exponent && !begins_with_letter(rest.substr(size))) {
       break;
     }
@@ -47,23 +48,25 @@ Token number(std::string_view rest) {
   return {TokenKind::kNumber, rest.substr(0, size)};
 }
 
-Token quoted(std::string_view rest) {
-  const char quote = rest.front();
+Token quoted(std::string_view rest, char quote, TokenKind kind) {
   for (std::size_t at = rest.find(quote, 1); at != std::string_view::npos;
        at = rest.find(quote, at + 2)) {
     if (rest.substr(at + 1).starts_with(quote)) continue;
-    return {quote == '"' ? TokenKind::kQuotedName : TokenKind::kText, rest.substr(0, at + 1)};
+    return {kind, rest.substr(0, at + 1)};
   }
   return {TokenKind::kUnclosed, rest};
 }
 
-Token first_token(std::string_view rest) {
+Token first_token(std::string_view rest, bool is_amqp_sql) {
   if (rest.empty()) return {TokenKind::kEnd, rest};
   if (begins_with_letter(rest)) return word(rest);
   if (is_digit(rest[0]) || (rest[0] == '.' && rest.size() > 1 && is_digit(rest[1]))) {
     return number(rest);
   }
-  if (rest[0] == '\'' || rest[0] == '"') return quoted(rest);
+  if (rest[0] == '\'' || (rest[0] == '"' && is_amqp_sql))
+    return quoted(rest, rest[0], TokenKind::kText);
+  if (rest[0] == '"') return quoted(rest, '"', TokenKind::kQuotedName);
+  if (rest[0] == '[' && is_amqp_sql) return quoted(rest, ']', TokenKind::kQuotedName);
   // The operators of other languages are tokens too, so that an error can name them.
   for (const std::string_view symbol : {"===", "!==", "<>", "<=", ">=", "!=", "==", "&&", "||"}) {
     if (rest.starts_with(symbol)) return {TokenKind::kSymbol, rest.substr(0, symbol.size())};
@@ -88,14 +91,14 @@ std::string Token::unquoted() const {
   std::string plain;
   for (std::size_t i = 1; i + 1 < text.size(); ++i) {
     plain += text[i];
-    if (text[i] == text.front()) ++i;
+    if ((text[i] == text.front() || text[i] == text.back()) && text[i + 1] == text[i]) ++i;
   }
   return plain;
 }
 
-Token take_token(std::string_view* rest) {
+Token take_token(std::string_view* rest, Dialect dialect) {
   rest->remove_prefix(std::min(rest->find_first_not_of(" \t\r\n\f"), rest->size()));
-  const Token token = first_token(*rest);
+  const Token token = first_token(*rest, dialect == Dialect::kAmqpSql);
   rest->remove_prefix(token.text.size());
   return token;
 }

@@ -4,6 +4,8 @@
 #include <string>
 #include <string_view>
 
+#include "config/rule/expression.h"
+
 namespace leveret::config::rule {
 
 struct Token {
@@ -30,7 +32,8 @@ struct Token {
   std::string unquoted() const;
 };
 
-// Takes the next token off the front of *rest.
-Token take_token(std::string_view* rest);
+// Takes the next token off the front of *rest. In Dialect::kAmqpSql, double quotes enclose text,
+// and brackets enclose a name.
+Token take_token(std::string_view* rest, Dialect dialect = Dialect::kNative);
 
 }  // namespace leveret::config::rule

@@ -153,14 +153,16 @@ std::size_t character_size(std::string_view text) {
   return size;
 }
 
-std::optional<std::string> compile_like(std::string_view pattern, std::string_view escape) {
+std::optional<std::string> compile_like(std::string_view pattern, std::string_view escape,
+                                        bool escapes_anything) {
   std::string compiled;
   bool escaped = false;
   while (!pattern.empty()) {
     const std::string_view character = pattern.substr(0, character_size(pattern));
     pattern.remove_prefix(character.size());
     if (escaped) {
-      if (character != "%" && character != "_" && character != escape) return std::nullopt;
+      if (!escapes_anything && character != "%" && character != "_" && character != escape)
+        return std::nullopt;
       compiled += character;
       escaped = false;
     } else if (character == escape) {
@@ -173,6 +175,10 @@ std::optional<std::string> compile_like(std::string_view pattern, std::string_vi
   }
   if (escaped) return std::nullopt;
   return compiled;
+}
+
+bool like_is_searchable(std::string_view compiled) {
+  return compiled.rfind(kAny) - compiled.find(kAny) <= kLikeBytesMax + 1;
 }
 
 std::string_view like_prefix(std::string_view compiled) {

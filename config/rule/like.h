@@ -13,8 +13,12 @@ namespace leveret::config::rule {
 inline constexpr std::size_t kLikeBytesMax = 255;
 
 // Returns the pattern with its escapes resolved. `pattern` is UTF-8, and `escape` is one character
-// or empty. Returns nothing if the escape precedes something other than %, _ or itself.
-std::optional<std::string> compile_like(std::string_view pattern, std::string_view escape);
+// or empty. Returns nothing if the escape precedes something other than %, _ or itself, unless it
+// `escapes_anything`.
+std::optional<std::string> compile_like(std::string_view pattern, std::string_view escape,
+                                        bool escapes_anything = false);
+// Whether the parts between two % have at most kLikeBytesMax bytes together.
+bool like_is_searchable(std::string_view compiled);
 
 // Returns the literal prefix that every matching text begins with.
 std::string_view like_prefix(std::string_view compiled);
@@ -23,7 +27,7 @@ std::string_view like_suffix(std::string_view compiled);
 
 // Runs in time linear in the text, and allocates nothing. If the text is not UTF-8, the number of
 // bytes that _ matches is unspecified.
-// REQUIRES: the pattern has at most kLikeBytesMax bytes.
+// REQUIRES: like_is_searchable(compiled).
 bool like_matches(std::string_view compiled, std::string_view text, WorkBudget& budget);
 
 // Returns the size in bytes of the text's first UTF-8 character.

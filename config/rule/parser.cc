@@ -1,12 +1,13 @@
 #include "config/rule/parser.h"
 
 #include <algorithm>
-#include <charconv>
 #include <span>
 #include <utility>
 
+#include "config/rule/dialects.h"
 #include "config/rule/lexer.h"
 #include "config/rule/like.h"
+#include "protocol/base/words.h"
 #include "protocol/utf8.h"
 
 namespace leveret::config::rule {
@@ -32,13 +33,6 @@ constexpr auto kForeignOperators = std::to_array<std::pair<std::string_view, std
     {{"==", "="}, {"===", "="}, {"!==", "<>"}, {"&&", "AND"}, {"||", "OR"}, {"!", "NOT"}});
 constexpr const char* kTooDeep = "a depth of at most 64 levels";
 constexpr const char* kListExpected = "a list in parentheses, or a header or JSON field";
-
-template <typename Number>
-std::optional<Number> read_number(std::string_view text) {
-  Number number{};
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
-}
 
 Expression constant(const Value& value) {
   Expression result;
@@ -112,14 +106,22 @@ Expression with_counted_elements(Field field) {
   return field_expression(std::move(field));
 }
 
+void set_dialect(Expression* part, Dialect dialect) {
+  part->dialect = dialect;
+  for (Expression& operand : part->operands) set_dialect(&operand, dialect);
+}
+
 // A recursive descent parser. After the first error every token is kEnd, so all levels return.
 class Parser {
  public:
-  explicit Parser(std::string_view text) : text_(text), rest_(text) { advance(); }
+  Parser(std::string_view text, Dialect dialect) : dialect_(dialect), text_(text), rest_(text) {
+    advance();
+  }
 
   std::optional<Expression> parse(std::string* error) {
     Expression rule = as_condition(disjunction());
     if (token_.kind != Token::Kind::kEnd) fail("an operator or the end of the rule");
+    if (!is_native()) set_dialect(&rule, dialect_);
     if (error_.empty()) return rule;
     *error = error_;
     return std::nullopt;
@@ -128,8 +130,12 @@ class Parser {
  private:
   using Level = Expression (Parser::*)();
 
+  bool is_native() const { return dialect_ == Dialect::kNative; }
+  // RabbitMQ accepts an operand of the wrong type. The result is then unknown.
+  bool checks_types() const { return dialect_ != Dialect::kAmqpSql; }
+
   Token advance() {
-    const Token taken = std::exchange(token_, take_token(&rest_));
+    const Token taken = std::exchange(token_, take_token(&rest_, dialect_));
     if (token_.kind == Token::Kind::kUnclosed) fail("a closing quote");
     for (const auto& [foreign, own] : kForeignOperators) {
       if (token_.text == foreign) fail("the operator " + std::string(own));
@@ -170,7 +176,8 @@ class Parser {
   }
 
   void append(Expression* to, Expression operand) {
-    if (operand.depth >= kRuleDepthMax) return fail(kTooDeep);
+    if (operand.depth >= (dialect_ == Dialect::kAmqpSql ? kSqlTokensMax : kRuleDepthMax))
+      return fail(kTooDeep);
     to->depth = std::max(to->depth, static_cast<std::uint8_t>(operand.depth + 1));
     to->operands.push_back(std::move(operand));
   }
@@ -192,7 +199,7 @@ class Parser {
   }
 
   Expression as_condition(Expression part) {
-    if (!may_be_condition(part)) fail("a comparison");
+    if (checks_types() && !may_be_condition(part)) fail("a comparison");
     std::optional<Expression> list;
     extract_list(&part, &list);
     return for_any(std::move(part), std::move(list));
@@ -241,7 +248,7 @@ class Parser {
   }
 
   Expression as_number(const Token& begin, Expression part) {
-    if (!may_be_number(part)) fail_at(begin, "a number or a field");
+    if (checks_types() && !may_be_number(part)) fail_at(begin, "a number or a field");
     return part;
   }
 
@@ -281,7 +288,8 @@ class Parser {
       expect("AND");
       append(&result, sum());
     } else if (take("IN")) {
-      if (!take("(")) return membership(std::move(result), negated);
+      if (is_native() && !token_.is("(")) return membership(std::move(result), negated);
+      expect("(");
       result = make(Operator::kIn, std::move(result), sum());
       while (take(",")) append(&result, sum());
       expect(")");
@@ -303,7 +311,8 @@ class Parser {
   Expression like_pattern() {
     const Token begin = token_;
     const std::string pattern = text();
-    if (pattern.size() > kLikeBytesMax) fail_at(begin, "a pattern of at most 255 bytes");
+    constexpr const char* kTooLong = "a pattern of at most 255 bytes";
+    if (is_native() && pattern.size() > kLikeBytesMax) fail_at(begin, kTooLong);
     std::string escape;
     if (take("ESCAPE")) {
       const Token given = token_;
@@ -312,7 +321,8 @@ class Parser {
         fail_at(given, "one character");
       }
     }
-    const auto compiled = compile_like(pattern, escape);
+    const auto compiled = compile_like(pattern, escape, /*escapes_anything=*/!is_native());
+    if (compiled && !like_is_searchable(*compiled)) fail_at(begin, kTooLong);
     if (!compiled) fail_at(begin, "%, _ or the escape character after each escape character");
     return text_constant(compiled.value_or(""));
   }
@@ -343,12 +353,11 @@ class Parser {
   Expression number(std::string digits) {
     const Token given = advance();
     digits += given.text;
-    if (const auto whole = read_number<std::int64_t>(digits)) {
-      return constant(Value::of_integer(*whole));
-    }
-    const auto real = read_number<double>(digits);
-    if (!real) fail_at(given, "a number such as 12, 48.31 or 1e6");
-    return constant(Value::of_real(real.value_or(0)));
+    if (auto bytes = binary_literal(digits); bytes && dialect_ == Dialect::kAmqpSql)
+      return text_constant(std::move(*bytes));
+    const auto literal = number_literal(dialect_, digits);
+    if (!literal) fail_at(given, "a number such as 12, 48.31 or 1e6");
+    return constant(literal.value_or(Value()));
   }
 
   Expression value() {
@@ -362,6 +371,7 @@ class Parser {
     if (take("FALSE")) return constant(Value::of_boolean(false));
     if (take("NULL")) return constant({});
     if (token_.is_keyword()) fail("a value");
+    if (!is_native()) return field_expression(dialect_field());
     // Only the parenthesis makes a name a function, so a header can be called length.
     std::string_view ahead = rest_;
     if (token_.kind == Token::Kind::kWord && take_token(&ahead).is("(")) return call();
@@ -415,6 +425,31 @@ class Parser {
     return result;
   }
 
+  Field dialect_field() {
+    const Token begin = token_;
+    std::string first = name("a value");
+    std::optional<Field> found;
+    if (dialect_ == Dialect::kJms) {
+      found = jms_field(std::move(first));
+    } else if (begin.is("UTC")) {
+      expect("(");
+      expect(")");
+      found = amqp_field(AmqpField::kCurrentTime);
+    } else if (begin.kind == Token::Kind::kWord && take(".")) {
+      found = sql_field(first, name("the name of a field"));
+    } else {
+      found = sql_field("", std::move(first));
+    }
+    if (!error_.empty()) return {};
+    const Token whole{begin.kind, {begin.text.data(), taken_.text.data() + taken_.text.size()}};
+    if (!found) {
+      fail_at(whole, "a field that filters can read");
+      return {};
+    }
+    found->spelling = whole.text;
+    return std::move(*found);
+  }
+
   void read_property(Field* field) {
     const auto* found = std::find(kPropertyNames.begin(), kPropertyNames.end(), token_.text);
     if (found == kPropertyNames.end()) return fail("a property such as content_type or priority");
@@ -430,7 +465,7 @@ class Parser {
         add_step(field, name("the name of a member"));
         continue;
       }
-      const auto index = read_number<std::size_t>(token_.text);
+      const auto index = whole_number<std::size_t>(token_.text);
       if (!index && !token_.is("*")) return fail("an index from 0 on, or *");
       advance();
       expect("]");
@@ -438,6 +473,7 @@ class Parser {
     }
   }
 
+  const Dialect dialect_;
   const std::string_view text_;
   std::string_view rest_;
   Token token_;
@@ -450,19 +486,22 @@ class Parser {
 }  // namespace
 
 std::optional<Expression> parse(std::string_view text, std::string* error) {
-  if (text.size() > kRuleBytesMax) {
-    *error = "column 1: expected a length of at most " + std::to_string(kRuleBytesMax) +
+  const Dialect dialect = take_dialect(&text);
+  const std::size_t bytes_max = dialect == Dialect::kNative ? kRuleBytesMax : kDialectBytesMax;
+  if (text.size() > bytes_max) {
+    *error = "column 1: expected a length of at most " + std::to_string(bytes_max) +
              " bytes, found " + std::to_string(text.size());
   } else if (!protocol::valid_utf8(text)) {
     *error = "column 1: expected text in UTF-8";
   } else {
-    return Parser(text).parse(error);
+    return Parser(text, dialect).parse(error);
   }
   return std::nullopt;
 }
 
 std::shared_ptr<const Field> parse_field(std::string_view text) {
   std::string_view rest = text;
+  if (take_dialect(&rest) != Dialect::kNative) return nullptr;
   for (Token token = take_token(&rest); token.kind != Token::Kind::kEnd;
        token = take_token(&rest)) {
     if (token.is("*")) return nullptr;

@@ -5,6 +5,7 @@
 #include <initializer_list>
 #include <utility>
 
+#include "config/rule/dialects.h"
 #include "config/rule/lexer.h"
 #include "config/rule/parser.h"
 
@@ -175,6 +176,7 @@ class MistakeFinder {
 }  // namespace
 
 std::vector<std::string> warnings(std::string_view rule) {
+  if (take_dialect(&rule) != Dialect::kNative) return {};
   if (rule.size() > kRuleBytesMax || rule.find_first_of("-\"") == std::string_view::npos) return {};
   std::vector<std::string> found = MistakeFinder(rule).find();
   if (std::string error; !found.empty() && !parse(rule, &error)) found.clear();

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "exchange/content/amqp10_fields.h"
 #include "exchange/content/header_fields.h"
 #include "protocol/amqp10/stored_form.h"
 #include "protocol/utf8.h"
@@ -71,6 +72,9 @@ Value MessageFields::get(const Field& field) {
     case Field::Kind::kBody:
     case Field::Kind::kJson:
       return get_body(field);
+    case Field::Kind::kApplicationProperty:
+    case Field::Kind::kAmqpField:
+      return amqp10_fields().get(field, budget());
     default:
       return property(field.kind, properties());
   }
@@ -104,6 +108,13 @@ bool MessageFields::list_members(const Field& field, std::size_t steps,
 const protocol::BasicProperties& MessageFields::properties() {
   if (!properties_) protocol::parse_properties(request_->properties, &properties_.emplace());
   return *properties_;
+}
+
+[[gnu::noinline]] Amqp10Fields& MessageFields::amqp10_fields() {
+  if (!amqp10_) amqp10_ = std::make_shared<Amqp10Fields>();
+  if (!std::exchange(amqp10_opened_, true))
+    amqp10_->open({request_->properties, request_->body, request_->trailer}, budget());
+  return *amqp10_;
 }
 
 Value MessageFields::get_body(const Field& field) {

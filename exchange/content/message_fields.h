@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 
 #include "config/rule/evaluate.h"
@@ -12,6 +13,8 @@
 
 namespace leveret::exchange {
 
+class Amqp10Fields;
+
 // Gives rules access to the fields of a message. The properties and the body are parsed when the
 // first rule needs them, and only once for all x-router exchanges that the message passes. Each
 // Router has one instance.
@@ -21,6 +24,7 @@ class MessageFields final : public config::rule::FieldSource {
   void forget(std::uint64_t work_max = config::rule::kMessageWorkMax) {
     budget() = config::rule::WorkBudget(work_max);
     properties_.reset();
+    amqp10_opened_ = false;
     decompression_.reset();
     body_state_ = BodyState::kNotNeeded;
     forget_body();
@@ -58,6 +62,7 @@ class MessageFields final : public config::rule::FieldSource {
     elements_.clear();
   }
   const protocol::BasicProperties& properties();
+  Amqp10Fields& amqp10_fields();
   config::rule::Value get_body(const config::rule::Field& field);
   // Returns false if rules cannot read the body. Otherwise it is in body_.
   bool has_body();
@@ -67,6 +72,8 @@ class MessageFields final : public config::rule::FieldSource {
 
   const RouteRequest* request_ = nullptr;
   std::optional<protocol::BasicProperties> properties_;
+  std::shared_ptr<Amqp10Fields> amqp10_;  // Null until a rule in a dialect needs it.
+  bool amqp10_opened_ = false;
   // The settings of the exchange whose rules are evaluated.
   std::uint64_t body_bytes_max_ = 0;
   bool decompresses_ = false;

@@ -104,7 +104,7 @@ std::vector<RuleAdvice> advise_on_rules(const ExchangeSpec& router,
     std::string error;
     auto rule = text ? config::rule::parse(text->payload, &error) : std::nullopt;
     std::vector<std::string> advice = binding_warnings(binding);
-    if (rule) {
+    if (rule && rule->dialect == config::rule::Dialect::kNative) {
       rules.push_back(std::move(*rule));
       for (const auto& mismatch : find_type_mismatches(rules.back(), message)) {
         advice.push_back(describe_mismatch(mismatch));

@@ -180,6 +180,7 @@ class Planner final : private FieldSource {
     if (!is_upper) subject = subject_of(b);
     if (!subject) return undecided();
     const Value bound = constant_of(is_upper ? b : a);
+    if (bound.text.starts_with(kAboveAllText)) return undecided();
     if (bound.kind == Value::Kind::kText) {
       IndexCondition range{*subject, Test::kTextRange};
       std::string text(bound.text);
@@ -308,7 +309,11 @@ double IndexCondition::breadth() const {
 
 std::vector<IndexPath> index_paths(const Expression& rule) {
   std::vector<IndexPath> paths = planning::Planner(nullptr).paths_of(rule);
-  for (IndexPath& path : paths) std::ranges::sort(path.conditions, {}, planning::position_of);
+  for (IndexPath& path : paths) {
+    std::ranges::sort(path.conditions, {}, planning::position_of);
+    // The index rounds unsigned numbers that the dialects tell apart.
+    if (rule.dialect != Dialect::kNative) path.decides = false;
+  }
   return paths;
 }
 
