@@ -49,6 +49,31 @@ bool has_room_for(const QueueHost& host, const queue::Message& message) {
 
 }  // namespace
 
+void browse_batch(Loop& home, const QueueId& queue, queue::MessageQueue::Cursor cursor,
+                  std::size_t most, const std::function<void(std::optional<BrowsedBatch>)>& then) {
+  QueueHost* host = queues_of(home).find(queue);
+  if (host == nullptr) return then(std::nullopt);
+  queue::MessageQueue::Look seen = host->core().look(&cursor, most);
+  const bool is_end = seen.page == nullptr && seen.entries.empty();
+  const auto answer = [then, cursor, is_end](std::vector<queue::Entry> entries) {
+    std::erase_if(entries, [&](const queue::Entry& entry) { return entry.seq > *cursor.last; });
+    then(BrowsedBatch{std::move(entries), cursor, is_end});
+  };
+  if (seen.page == nullptr) return answer(std::move(seen.entries));
+  const auto read = [&home, queue, then, answer, cursor, page = seen.page->number,
+                     after = seen.after](std::vector<queue::LoadedMessage> loaded, const auto&) {
+    QueueHost* same = queues_of(home).find(queue);
+    if (same == nullptr) return then(std::nullopt);
+    // If the page is no longer the next thing, its messages may have moved during the read.
+    const queue::MessageQueue::Cursor before{cursor.levels_done, after, cursor.last};
+    queue::MessageQueue::Cursor again = before;
+    const queue::Page* next = same->core().look(&again, 1).page;
+    if (next == nullptr || next->number != page) return then(BrowsedBatch{{}, before});
+    answer(same->core().still_ready(page, after, std::move(loaded)));
+  };
+  store_of(home).read_page(host->store_key(), seen.page->location, read);
+}
+
 std::vector<queue::Entry> QueueBrowser::next() {
   std::vector<queue::Entry> entries;
   for (bool more = !held_after_; more && entries.empty();) {
@@ -58,20 +83,16 @@ std::vector<queue::Entry> QueueBrowser::next() {
         if (!stream_end_) stream_end_ = cursor_.last ? std::min(cursor_.last->value, end) : end;
         return done(true);
       }
-      queue::MessageQueue::Look seen = host.core().look(&cursor_, kBrowseBatch);
-      entries = std::move(seen.entries);
-      more = seen.page != nullptr || !entries.empty();
-      if (seen.page == nullptr) return done(true);
-      const auto read = [&, done, page = seen.page->number, after = seen.after](
-                            std::vector<queue::LoadedMessage> loaded, const auto&) {
-        QueueHost* same = queues_of(home_).find(queue_);
-        if (same != nullptr) entries = same->core().still_ready(page, after, std::move(loaded));
-        done(same != nullptr);
-      };
-      store_of(home_).read_page(host.store_key(), seen.page->location, read);
+      browse_batch(home_, queue_, cursor_, kBrowseBatch,
+                   [&, done](std::optional<BrowsedBatch> batch) {
+                     if (!batch) return done(false);
+                     entries = std::move(batch->entries);
+                     cursor_ = batch->next;
+                     more = !batch->is_end;
+                     done(true);
+                   });
     });
     if (stream_end_) return next_of_stream();
-    std::erase_if(entries, [this](const queue::Entry& entry) { return entry.seq > *cursor_.last; });
   }
   return entries;
 }

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <stdexcept>
@@ -12,6 +13,16 @@
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
+
+struct BrowsedBatch {
+  std::vector<queue::Entry> entries;  // They have one priority. There may be none before the end.
+  queue::MessageQueue::Cursor next;
+  bool is_end = false;
+};
+// One step through the ready messages of a queue that is not a stream: up to `most` of them, or one
+// page. then() runs on `home`, the queue's loop, at once or later. Empty: the queue is gone.
+void browse_batch(Loop& home, const QueueId& queue, queue::MessageQueue::Cursor cursor,
+                  std::size_t most, const std::function<void(std::optional<BrowsedBatch>)>& then);
 
 // Walks through the ready messages of a queue, those on the disk included, without delivering or
 // marking any. For a thread that may block; the queue's loop gives it a moment for each batch.

@@ -24,6 +24,7 @@ struct OwnedQueue {
   std::string name;  // empty: there is none
   // A durable subscription is deleted only when the client closes its link.
   bool is_durable = false;
+  bool is_shared = false;  // It stays while it has other consumers.
 };
 
 // For the client's detach, after the link's consumer is cancelled. An error belongs in the answer.
@@ -85,6 +86,6 @@ void resolve_source(Connection& connection, const protocol::amqp10::Attach& atta
                     std::string_view container_id, Callback<ResolvedSource> then);
 
 // Whether a receiver asks to see the messages of a queue without consuming them.
-bool asks_to_browse(const Connection& connection, const protocol::amqp10::Attach& attach);
+bool asks_to_browse(const protocol::amqp10::Attach& attach);
 
 }  // namespace leveret::server::amqp10
