@@ -19,6 +19,7 @@ BANNED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
 # The headers of the client layer make these names visible. Only AMQP, for its fast path, may use them.
 BELOW_CLIENTS = re.compile(r"\b(QueueHost|queues_of|tell_queue|store_of|journal_of|Control&|route_message)")
 INCLUDE = re.compile(r'^#include "(.*)"', re.M)
+NAMESPACE = re.compile(r"^namespace \S+ {(?![\s\S]*^namespace \S+ {)", re.M)  # the last one of a file
 HOME_CLASS = re.compile(r"^// Home loop:.*\n(?://.*\n)*class (\w+).*\n((?:.*\n)*?)(?: private:| protected:|};)", re.M)
 DECLARATION = re.compile(r"^((?:  //.*\n)*)  (?!static|using|explicit)\w[^\n(=]*[ &*](\w+)\(", re.M)
 LOCAL_NAME = re.compile(
@@ -79,11 +80,12 @@ def arrow_problems(sources, modules):
 def unchecked_functions(sources):
     """Public functions of classes with a home loop, defined outside the class, that do not begin by asserting it."""
     server = {name: text for name, text in sources.items() if name.startswith("server/")}
-    for owner, public in (found for text in server.values() for found in HOME_CLASS.findall(text)):
+    classes = ((header, *found) for header, text in server.items() for found in HOME_CLASS.findall(text))
+    for header, owner, public in classes:
         functions = "|".join(name for comment, name in DECLARATION.findall(public) if "Any thread" not in comment)
         for name, text in server.items():
             for found in re.finditer(rf"^\w.*\b({owner}::(?:{functions}))\([^{{;]*{{\n(.*)", text, re.M):
-                if "assert_home();" not in found[2]:
+                if "assert_home();" not in found[2] and NAMESPACE.search(text)[0] in server[header]:
                     yield name, found[1], found.start(2)
 
 

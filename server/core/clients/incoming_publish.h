@@ -106,6 +106,7 @@ class IncomingPublish {
     if (confirming != confirming_) pass_on_counts();
     confirming_ = confirming;
   }
+  void set_expects_unroutable(bool expects) { terms_.expects_unroutable = expects; }
   void count_confirmed(std::uint64_t messages) { counts_[Count::kConfirm] += messages; }
   // Adds what was counted to `totals`, the exchange and the loop. It is due before the channel
   // ends.
@@ -189,7 +190,7 @@ class IncomingPublish {
   Connection& connection_;
   SocketConnection* const socket_;  // the same, or null if it has no input to slow down
   Counts& totals_;
-  const PublisherTerms terms_;
+  PublisherTerms terms_;
   // Since the last pass_on_counts(), so that a message costs no look-up.
   Counts counts_;
   std::string counted_exchange_;

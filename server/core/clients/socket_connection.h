@@ -42,7 +42,7 @@ class SocketConnection : public Connection {
   bool waits_to_write() const { return output_.waits_for_socket(); }
   void resume_reading() final { reader_.resume(); }
   void flush() final;
-  void on_tick() final;
+  void on_tick() override;
   void extend_deadlines(MonotonicMs time) final { watchdog_.extend_deadlines(time); }
   void on_alarm_changed() override;
   void on_published(const PublishedMail& mail) final;

@@ -9,6 +9,7 @@
 #include "server/core/auth/token.h"
 #include "server/frontends/amqp/channel.h"
 #include "server/frontends/amqp/publish_gate.h"
+#include "server/frontends/amqp10/shared_port.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -55,7 +56,10 @@ std::optional<ConnectionState> Session::report() {
 }
 
 std::string_view Session::handle_input(std::string_view input) {
-  if (phase() == Phase::kHandshake) handshake_.on_input();
+  if (phase() == Phase::kHandshake) {
+    if (!has_chosen_protocol_ && !keeps_client(input)) return input;
+    handshake_.on_input();
+  }
   while (accepts_requests()) {
     if ((client().throttle().watches() || client().channels_max() >= 0) && !passes_gate(input))
       break;
@@ -67,6 +71,15 @@ std::string_view Session::handle_input(std::string_view input) {
     if (is_paused(Pause::kRepeat)) input = before;
   }
   return input;
+}
+
+bool Session::keeps_client(std::string_view input) {
+  using amqp10::HeaderMatch;
+  const HeaderMatch match =
+      settings().amqp10.enabled ? amqp10::match_header(input) : HeaderMatch::kNo;
+  if (match == HeaderMatch::kYes) hand_over(amqp10::make_connection({*this}), input);
+  has_chosen_protocol_ = match == HeaderMatch::kNo;
+  return has_chosen_protocol_;
 }
 
 std::size_t Session::missing_bytes(std::string_view rest) const {

@@ -29,6 +29,7 @@ class Amqp10Connection final : public SocketConnection {
   ~Amqp10Connection() override;
 
   void close_by_server(const protocol::AmqpError& error) override;
+  void on_tick() override;
   void on_alarm_changed() override;
   void describe_handshake(ConnectionState* state) const override;
   std::optional<ConnectionState> report() override;
@@ -37,7 +38,7 @@ class Amqp10Connection final : public SocketConnection {
   ClientConsumers* consumers_of(const ChannelAddress& address) override;
   void on_consumer_cancelled(const CancelMail& mail) override;
   void on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue) override;
-  bool has_reply_address(const ChannelAddress& address, std::string_view name) const override;
+  bool has_reply_address(const ChannelAddress& address, std::string_view reply_name) const override;
   bool on_direct_reply(const ChannelAddress& address, const queue::MessageRef& message) override;
 
   // For its sessions and links.
@@ -58,7 +59,7 @@ class Amqp10Connection final : public SocketConnection {
   // while the connection is open.
   void defer(std::function<void()> step);
   // Moves an idle connection to that loop, and then runs the step, whether it has moved or not.
-  void move_then(std::uint16_t loop, const std::function<void()>& step);
+  void move_then(std::uint16_t to, const std::function<void()>& step);
   // Holds the input back until the outcomes of all messages so far are sent, or the disk is full.
   void after_outcomes(const std::function<void()>& step);
 
@@ -87,7 +88,7 @@ class Amqp10Connection final : public SocketConnection {
 
   // Calls IncomingLink::review_credit() of all links before the output is written.
   void review_credit_soon();
-  // Whether alarms and rate limits allow more credit. If not, the links are reviewed when they do.
+  // Whether alarms and rate limits allow more credit.
   bool may_grant_credit();
   // For a frame of a message that has credit, and for a message without. False: it has to wait.
   bool admits_promised(std::size_t bytes);
@@ -108,6 +109,7 @@ class Amqp10Connection final : public SocketConnection {
   void finish_frame(std::size_t start);
   void run_deferred();
   void review_credit();
+  void write_outcomes();
   bool awaits_outcomes() const;
 
   void go_on() override;
@@ -122,7 +124,7 @@ class Amqp10Connection final : public SocketConnection {
   void on_heartbeats_missed() override;
   bool can_move() const override;
   void on_leaving_loop() override;
-  void on_joined_loop() override { schedule_heartbeat(); }
+  void on_joined_loop() override;
 
   Handshake handshake_{*this};
   std::map<std::uint16_t, std::unique_ptr<Session>> sessions_;
@@ -130,9 +132,11 @@ class Amqp10Connection final : public SocketConnection {
   TimerId heartbeat_timer_;
   AlarmInputShare taken_in_alarm_;
   std::uint64_t incomplete_bytes_ = 0;
+  std::uint64_t reviewed_routes_ = 0;  // their version at the last tick
   std::uint32_t last_generation_ = 0;
   bool is_credit_due_ = false;
   bool withholds_credit_ = false;
+  bool is_flushing_ = false;
   bool has_dropped_frame_ = false;
 };
 

@@ -41,4 +41,9 @@ Error to_error(const protocol::AmqpError& error) {
           error.text.substr(error.text.starts_with(prefix) ? prefix.size() : 0)};
 }
 
+Error no_transactions_error() {
+  return {condition::kNotImplemented,
+          "transactions are not supported over AMQP 1.0; use a session that is not transacted"};
+}
+
 }  // namespace leveret::server::amqp10

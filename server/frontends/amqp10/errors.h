@@ -22,5 +22,6 @@ using MaybeError = std::optional<Error>;
 // Translates an error of the client layer. The description lacks the prefix, such as "NOT_FOUND -
 // ".
 Error to_error(const protocol::AmqpError& error);
+Error no_transactions_error();
 
 }  // namespace leveret::server::amqp10

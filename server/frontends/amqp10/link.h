@@ -52,7 +52,8 @@ class Link : public std::enable_shared_from_this<Link> {
   const wire::Attach& request() const;
   // Refuses the attach, or detaches the link. As in RabbitMQ, an attach that is refused with
   // amqp:unauthorized-access ends the session. The work is deferred, so this may be called
-  // anywhere, even during a delivery. Only the first call counts.
+  // anywhere, even during a delivery. Only the first call counts. During release(), it puts the
+  // error into the answer to the client's detach.
   void fail(Error error);
   void fail(const protocol::AmqpError& error) { fail(to_error(error)); }
   // As Amqp10Connection::defer(). The step is dropped if the link begins to end before.
@@ -92,10 +93,10 @@ class Link : public std::enable_shared_from_this<Link> {
   Link(Session& session, const wire::Attach& attach);
   // `encoded`: the attach.
   void open(std::string_view encoded);
-  void detach(Ending ending, const MaybeError& error);
+  void detach(Ending ending);
   void release_once(Ending ending, const std::function<void()>& done);
   void describe_link(Amqp10Details::Link* details) const;
-  virtual void on_accepted(const wire::Attach& /*attach*/) {}
+  virtual void on_accepted() {}
   virtual void take_flow(const wire::Flow& flow) = 0;
   // Drops the messages that are only partly received or sent.
   virtual void drop_unfinished() = 0;
@@ -104,7 +105,8 @@ class Link : public std::enable_shared_from_this<Link> {
   const std::string name_;
   std::optional<std::string> address_;
   std::unique_ptr<Request> request_;  // null once it is answered
-  std::uint64_t max_message_size_;    // of the receiving side, in bytes; 0: no limit
+  std::unique_ptr<Error> error_;
+  std::uint64_t max_message_size_;  // of the receiving side, in bytes; 0: no limit
   const std::uint32_t handle_;
   std::uint32_t delivery_count_ = 0;
   std::uint32_t credit_ = 0;
@@ -125,8 +127,8 @@ struct IncomingDelivery {
 class IncomingLink : public Link {
  public:
   void describe(Amqp10Details::Session* details) const override;
-  // Grants more credit or takes it back, as far as that is due.
-  void review_credit();
+  // Grants more credit or takes it back, as far as that is due. False: some is withheld.
+  bool review_credit();
 
  protected:
   // `max_message_size`: in bytes. Only a link that `publishes` is subject to alarms and rate
@@ -139,11 +141,21 @@ class IncomingLink : public Link {
   virtual void on_message(const IncomingDelivery& delivery) = 0;
   // A settled message has arrived, and is not passed to on_message().
   virtual void on_lost() {}
+  // False withholds credit. It is asked again after each outcome, and twice a second.
+  virtual bool takes_more() { return true; }
+  // The vhost's queues or exchanges have changed.
+  virtual void review_target() {}
   // Sends the outcome, unless the client has settled the delivery.
   void settle(const IncomingDelivery& delivery, const wire::DeliveryState& outcome);
 
  private:
   friend class Session;
+
+  enum class Lowering : std::uint8_t {
+    kNever,
+    kDone,     // credit was taken back at some time
+    kIgnored,  // and the client went on without limit
+  };
 
   // False: the frame has to wait in the input.
   bool admits(const wire::Transfer& transfer, std::size_t bytes);
@@ -151,9 +163,9 @@ class IncomingLink : public Link {
   MaybeError begin_delivery(const wire::Transfer& transfer);
   MaybeError check_transfer(const wire::Transfer& transfer, std::size_t bytes) const;
   void pass_on(const IncomingDelivery& delivery);
-  std::uint32_t wanted_credit() const;
+  void set_credit(std::uint64_t credit);
   void send_flow();
-  void on_accepted(const wire::Attach& attach) final;
+  void on_accepted() final;
   void take_flow(const wire::Flow& flow) final;
   void drop_unfinished() final;
 
@@ -165,7 +177,8 @@ class IncomingLink : public Link {
   std::uint32_t promised_ = 0;
   const bool publishes_;
   bool is_within_delivery_ = false;
-  bool has_lowered_credit_ = false;
+  bool owes_flow_ = false;
+  Lowering lowering_ = Lowering::kNever;
 };
 
 // A message for the client.
@@ -200,7 +213,7 @@ class OutgoingLink : public Link {
   void send_flow(std::optional<std::uint32_t> available = {}, const wire::Value& properties = {});
 
   // The queue or the AccessMonitor has cancelled consumer().
-  virtual void on_consumer_cancelled() {}
+  virtual void on_consumer_cancelled(CancelMail::Reason /*reason*/) {}
   // A delivery that has waited for the session window is dropped, because the link or its session
   // ends. This comes before release(), and for deliveries during release() from within send().
   virtual void on_unsent(std::uint64_t /*tag*/, bool /*settled*/) {}

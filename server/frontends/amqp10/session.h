@@ -46,7 +46,7 @@ class Session {
   void fail(Error error);
   template <typename Performative>
   void write(const Performative& performative) {
-    connection_.write(channel_, performative);
+    if (state_ != State::kEndSent) connection_.write(channel_, performative);
   }
   // Fills in the fields of the session.
   void write_flow(wire::Flow flow);
@@ -56,7 +56,9 @@ class Session {
 
   // False: the frame has to wait in the input.
   bool on_frame(const wire::Value& performative, std::string_view payload);
-  void review_credit();
+  // False: a link is still short of credit.
+  bool review_credit();
+  void review_targets();
   void write_outcomes();
   // The number of messages whose outcome is not known yet.
   std::uint64_t unconfirmed() const;
@@ -81,7 +83,7 @@ class Session {
   Link* require_link(std::uint32_t handle);
   // Without an error, this answers the client's end.
   void end(const MaybeError& error);
-  void release_links(std::uint64_t from_handle, const std::function<void()>& done);
+  void release_links(std::uint32_t from_handle, const std::function<void()>& done);
 
   Amqp10Connection& connection_;
   const std::uint16_t channel_;

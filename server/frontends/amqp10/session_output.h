@@ -61,7 +61,7 @@ class SessionOutput {
   // Writes frames from *sent_bytes on, while the window has room. True: the delivery is complete.
   bool write_frames(const OutgoingLink& link, const OutgoingDelivery& delivery,
                     std::size_t* sent_bytes);
-  std::uint32_t number(const OutgoingDelivery& delivery);
+  void number(const OutgoingDelivery& delivery);
   void keep(OutgoingLink& link, const OutgoingDelivery& delivery, std::size_t sent_bytes);
   void count(Waiting& entry);
   void uncount(const Waiting& entry);

@@ -1,0 +1,30 @@
+#include "server/core/clients/store_state.h"
+
+#include "server/core/durability/turn_journal.h"
+#include "server/core/queues/home_queues.h"
+
+namespace leveret::server {
+
+bool may_store_trailers(const Loop& loop) {
+  return journal_of(loop).commit_point().store().allow_trailers();
+}
+
+bool outcomes_are_stalled(const Loop& loop) {
+  return store_is_full(loop);
+}
+
+void explain_refusal(Loop& loop, const std::optional<QueueId>& queue,
+                     const std::function<void(Loop&, const PublishRefusal&)>& then) {
+  // After such a failure, loops exchange nothing but outcomes.
+  if (journal_of(loop).commit_point().store().journal().failure() || store_of(loop).failed())
+    return then(loop, {.is_store_failure = true});
+  if (!queue) return then(loop, {});
+  const auto look = [id = *queue, from = loop.index(), then](Loop& home) {
+    const QueueHost* host = queues_of(home).find(id);
+    const PublishRefusal refusal{.queue = host == nullptr ? "" : host->identity().name};
+    home.tell(from, Task([then, refusal](Loop& back) { then(back, refusal); }));
+  };
+  loop.tell(queue->loop, Task(look));
+}
+
+}  // namespace leveret::server
