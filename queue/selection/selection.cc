@@ -176,7 +176,10 @@ Selection::Found Selection::find_for_consumers(MonotonicMs now, Effects* effects
   }
   Found found;
   if (!searchers_.empty()) found = has_time() ? search(now, effects) : Found{.pending = true};
-  if (found.entry == nullptr) update_lag();
+  if (found.entry != nullptr) return found;
+  update_lag();
+  // Consumers may just have joined a shared scan that is behind, and their drain waits for it.
+  wake_up_ |= !found.pending && shared_is_behind();
   return found;
 }
 

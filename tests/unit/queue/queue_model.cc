@@ -80,8 +80,9 @@ void QueueModel::refresh_consumers() {
     const auto held = std::count_if(unacked_.begin(), unacked_.end(), [&](const Message& message) {
       return message.consumer == consumer.id;
     });
-    const bool credit =
-        !consumer.paused && (consumer.no_ack || consumer.prefetch == 0 || held < consumer.prefetch);
+    const bool credit = !consumer.paused &&
+                        consumer.delivered < consumer.granted.value_or(UINT64_MAX) &&
+                        (consumer.no_ack || consumer.prefetch == 0 || held < consumer.prefetch);
     const bool waits =
         credit && !settings_.paused && (i == 0 || !options_.settings.single_active_consumer);
     if (waits && !consumer.waits) consumer.since = ++turn_;
@@ -111,8 +112,10 @@ void QueueModel::deliver(Consumer& consumer, Message message) {
   said_.push_back("deliver " + numbered(message.seq) + " to " + std::to_string(consumer.id) +
                   (message.redelivered ? " again" : "") + (consumer.no_ack ? " no-ack" : "") +
                   " count " + std::to_string(message.count));
+  ++consumer.delivered;
   if (consumer.no_ack) {
     gone(message, nullptr);
+    refresh_consumers();
     return;
   }
   message.consumer = consumer.id;
@@ -212,6 +215,7 @@ std::uint64_t QueueModel::add_consumer(const ConsumerSpec& spec, MonotonicMs now
   consumer.exclusive = spec.exclusive;
   consumer.prefetch = spec.prefetch;
   consumer.priority = spec.priority;
+  if (spec.grants_credit) consumer.granted = 0;
   consumers_.push_back(consumer);
   refresh_consumers();
   return consumer.id;
@@ -229,6 +233,20 @@ void QueueModel::pause(std::uint64_t id, bool paused) {
     if (consumer.id == id) consumer.paused = paused;
   }
   refresh_consumers();
+}
+
+void QueueModel::grant(std::uint64_t id, std::uint64_t total) {
+  for (Consumer& consumer : consumers_) {
+    if (consumer.id == id) consumer.granted = total;
+  }
+  refresh_consumers();
+}
+
+Supply QueueModel::supply_of(const Consumer& consumer) const {
+  const bool stands_by =
+      options_.settings.single_active_consumer && consumer.id != consumers_.front().id;
+  if (settings_.paused || stands_by) return {};
+  return {ready_.size(), !ready_.empty() && consumer.delivered < consumer.granted.value_or(0)};
 }
 
 bool QueueModel::pump(MonotonicMs now, std::size_t budget) {
@@ -268,7 +286,8 @@ void QueueModel::requeue(const std::vector<std::uint64_t>& seqs, ReturnKind kind
     auto message = take_unacked(seq);
     if (!message) continue;
     message->redelivered = true;
-    if (kind == ReturnKind::kReturned && settings_.counts_only_failures) {
+    if (kind == ReturnKind::kUnprocessed ||
+        (kind == ReturnKind::kReturned && settings_.counts_only_failures)) {
       ready_.push_back(*message);
       continue;
     }

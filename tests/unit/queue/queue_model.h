@@ -39,8 +39,10 @@ class QueueModel {
     bool paused = false;
     std::uint16_t prefetch = 0;
     std::int32_t priority = 0;
-    bool waits = false;       // has credit and may take messages
-    std::uint64_t since = 0;  // the lower, the sooner its turn
+    bool waits = false;                    // has credit and may take messages
+    std::uint64_t since = 0;               // the lower, the sooner its turn
+    std::optional<std::uint64_t> granted;  // deliveries in total; empty: it grants no credit
+    std::uint64_t delivered = 0;
   };
 
   QueueModel(const QueueOptions& options, MonotonicMs now);
@@ -49,6 +51,8 @@ class QueueModel {
   std::uint64_t add_consumer(const ConsumerSpec& spec, MonotonicMs now);
   void remove_consumer(std::uint64_t id, MonotonicMs now);
   void pause(std::uint64_t id, bool paused);
+  void grant(std::uint64_t id, std::uint64_t total);
+  Supply supply_of(const Consumer& consumer) const;
   bool pump(MonotonicMs now, std::size_t budget);
   std::optional<Message> get(bool no_ack, MonotonicMs now);
   void ack(std::uint64_t seq);

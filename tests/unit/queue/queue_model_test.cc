@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "queue/message_editor.h"
 #include "tests/unit/queue/page_disk.h"
 #include "tests/unit/queue/script.h"
 
@@ -37,6 +38,7 @@ enum class Do : std::uint8_t {
   kFailed,
   kPageOut,
   kFinishWrites,
+  kGrant,
 };
 
 // A command with three numbers that it makes of what it needs.
@@ -49,9 +51,9 @@ struct Command {
 
 std::ostream& operator<<(std::ostream& out, const Command& command) {
   static constexpr std::array kNames = {
-      "publish", "consume",    "cancel",    "pause",  "resume",   "pump",         "get",
-      "ack",     "requeue",    "undeliver", "reject", "purge",    "apply",        "touch",
-      "wait",    "wait-later", "moved",     "failed", "page-out", "finish-writes"};
+      "publish", "consume",    "cancel",    "pause",  "resume",   "pump",          "get",
+      "ack",     "requeue",    "undeliver", "reject", "purge",    "apply",         "touch",
+      "wait",    "wait-later", "moved",     "failed", "page-out", "finish-writes", "grant"};
   return out << kNames[static_cast<std::size_t>(command.what)] << '(' << command.a << ' '
              << command.b << ' ' << command.c << ')';
 }
@@ -62,6 +64,7 @@ rc::Gen<Command> random_command(bool paging) {
                                                   {1, Do::kRemoveConsumer},
                                                   {1, Do::kPause},
                                                   {2, Do::kResume},
+                                                  {4, Do::kGrant},
                                                   {6, Do::kPump},
                                                   {3, Do::kGet},
                                                   {4, Do::kAck},
@@ -184,6 +187,7 @@ class Pair {
       case Do::kRemoveConsumer:
       case Do::kPause:
       case Do::kResume:
+      case Do::kGrant:
         on_consumer(command);
         break;
       case Do::kPump: {
@@ -265,20 +269,32 @@ class Pair {
   }
 
   void add_consumer(const Command& command) {
-    const ConsumerSpec spec{.cookie = nullptr,
-                            .no_ack = command.a % 4 == 0,
-                            .exclusive = command.a % 8 == 7,
-                            .prefetch = static_cast<std::uint16_t>(command.b % 4),
-                            .priority = static_cast<std::int32_t>(command.c % 3) - 1};
+    const bool grants_credit = command.c % 5 >= 3;
+    const ConsumerSpec spec{
+        .cookie = nullptr,
+        .no_ack = command.a % 4 == 0,
+        .exclusive = command.a % 8 == 7,
+        .prefetch = static_cast<std::uint16_t>(grants_credit ? 0 : command.b % 4),
+        .priority = static_cast<std::int32_t>(command.c % 3) - 1,
+        .grants_credit = grants_credit};
     RC_ASSERT(queue_.add_consumer(spec, now_).value == model_.add_consumer(spec, now_));
   }
 
   void on_consumer(const Command& command) {
     if (model_.consumers().empty()) return;
-    const std::uint64_t id = model_.consumers()[command.a % model_.consumers().size()].id;
+    const auto& consumer = model_.consumers()[command.a % model_.consumers().size()];
+    const std::uint64_t id = consumer.id;
     if (command.what == Do::kRemoveConsumer) {
       queue_.remove_consumer(ConsumerId(id), now_, &effects_);
       model_.remove_consumer(id, now_);
+    } else if (command.what == Do::kGrant) {
+      if (!consumer.granted) return;
+      // The consumer has not seen the last deliveries yet.
+      const std::uint64_t seen =
+          consumer.delivered - std::min<std::uint64_t>(consumer.delivered, command.c % 3);
+      const std::uint64_t total = seen + (command.b % 6 == 5 ? UINT32_MAX : command.b % 6);
+      queue_.grant_credit(ConsumerId(id), total);
+      model_.grant(id, total);
     } else if (command.what == Do::kPause) {
       queue_.pause_consumer(ConsumerId(id));
       model_.pause(id, true);
@@ -367,8 +383,9 @@ class Pair {
     if (command.c % 2 == 0) std::reverse(seqs.begin(), seqs.end());
     std::vector<MessageSeq> typed;
     for (std::uint64_t seq : seqs) typed.emplace_back(seq);
-    const ReturnKind kind = command.c / 2 % 2 == 0 ? ReturnKind::kFailed : ReturnKind::kReturned;
-    queue_.requeue(typed, kind, now_, &effects_);
+    const auto kind = static_cast<ReturnKind>(command.c / 2 % 3);
+    const Amendment longer{[](const Message& it) { return rebuilt(it, {.exchange = "amended"}); }};
+    queue_.requeue(typed, kind, now_, &effects_, command.c % 5 == 1 ? &longer : nullptr);
     model_.requeue(seqs, kind);
   }
 
@@ -447,6 +464,11 @@ class Pair {
     RC_ASSERT(queue_.check_balance() == std::string());
     RC_ASSERT(tied(queue_.counts()) == tied(model_.counts()));
     RC_ASSERT(queue_.has_exclusive_consumer() == model_.has_exclusive_consumer());
+    for (const QueueModel::Consumer& consumer : model_.consumers()) {
+      const Supply supply = queue_.supply_of(ConsumerId(consumer.id));
+      RC_ASSERT(supply.available == model_.supply_of(consumer).available);
+      RC_ASSERT(supply.has_more == model_.supply_of(consumer).has_more);
+    }
     // The queue may wake up for a message that has left, but never too late.
     if (const auto deadline = model_.deadline()) {
       RC_ASSERT(queue_.next_deadline().has_value());

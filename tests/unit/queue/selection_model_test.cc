@@ -65,12 +65,22 @@ class SelectionRun {
       get(a % 2 == 0);
     } else if (what < 94) {
       change(a, b);
+    } else if (what >= 114) {
+      retry_at_chosen_time(a, b);
+    } else if (what >= 102) {
+      grant(a, b);
     } else if (what >= 100) {
       change_limits(a, b);
     } else {
       come_to_rest();
     }
     follow();
+    // A drain never ends early. The server runs the timers that are due before it asks.
+    if (queue_.next_deadline().value_or(kNever) <= now_) return;
+    for (const auto& [id, worker] : consumers_) {
+      if (worker.delivered < worker.granted && !queue_.supply_of(id).has_more)
+        RC_ASSERT(!has_message_for(worker.rule));
+    }
   }
 
   // A consumer without a rule must get all that is left.
@@ -101,6 +111,8 @@ class SelectionRun {
   struct Worker {
     std::size_t rule = 0;
     ConsumerSpec spec;
+    std::uint64_t granted = 0;
+    std::uint64_t delivered = 0;
   };
 
   struct Offer {
@@ -237,6 +249,7 @@ class SelectionRun {
 
   bool has_credit(ConsumerId id) const {
     const ConsumerSpec& spec = consumers_.at(id).spec;
+    if (spec.grants_credit) return consumers_.at(id).delivered < consumers_.at(id).granted;
     return spec.no_ack || spec.prefetch == 0 || unacked(id).size() < spec.prefetch;
   }
 
@@ -271,6 +284,28 @@ class SelectionRun {
   void add_consumer(std::size_t rule, ConsumerSpec spec) {
     if (rule != kAnyColour) spec.selector = selector_of(kColourRules[rule]);
     consumers_[queue_.add_consumer(spec, now_)] = {rule, spec};
+  }
+
+  void grant(unsigned a, unsigned b) {
+    if (consumers_.size() < 4 && b % 2 == 0)
+      add_consumer(a % kColourRules.size(), {.no_ack = b % 9 == 0, .grants_credit = true});
+    for (auto& [id, worker] : consumers_) {
+      if (!worker.spec.grants_credit || (a + id.value) % 3 == 0) continue;
+      worker.granted = worker.delivered + b % 7;
+      queue_.grant_credit(id, worker.granted);
+    }
+  }
+
+  void retry_at_chosen_time(unsigned a, unsigned b) {
+    const std::vector<std::uint64_t> held = unacked();
+    if (held.empty()) return;
+    const MessageSeq seq(held[a % held.size()]);
+    Naive& message = messages_.at(seq.value);
+    message.holder.reset();
+    message.due = now_ + b % kRetryMax - 3;
+    const Amendment amendment{.retry_at = message.due};
+    queue_.requeue(std::array{seq}, ReturnKind::kUnprocessed, now_, &effects_, &amendment);
+    undelivered_ = 0;
   }
 
   void cancel(unsigned which) {
@@ -350,8 +385,9 @@ class SelectionRun {
       RC_ASSERT(queue_.purge(&effects_) == ready_in_order().size());
       std::erase_if(messages_, [](const auto& it) { return !it.second.holder; });
     } else if (a % 4 == 1) {
+      const bool ends_waits = b % 4 == 0 && has_retries(settings);
       settings.retry_type = static_cast<config::RetryType>(b % 4);
-      for (auto& [seq, message] : messages_) message.due = b % 4 == 0 ? 0 : message.due;
+      for (auto& [seq, message] : messages_) message.due = ends_waits ? 0 : message.due;
     } else if (a % 4 == 2) {
       queue_.leave_journal(journal_file_++, b % 2 == 0, &effects_);
     } else if (unacked().empty() && !(settings.group_concurrency && has_waits())) {
@@ -396,6 +432,7 @@ class SelectionRun {
   void check_delivery(const Effect& effect) {
     const std::uint64_t seq = effect.seq.value;
     RC_ASSERT(has_credit(effect.consumer));
+    ++consumers_.at(effect.consumer).delivered;
     check_choice(consumers_.at(effect.consumer).rule, seq);
     RC_ASSERT(effect.delivery_count == messages_.at(seq).returns);
     RC_ASSERT(effect.message->properties() == kNoProperties);
@@ -446,8 +483,10 @@ class SelectionRun {
     RC_ASSERT(queue_.counts().ready_bytes == 4 * ready.size());
     RC_ASSERT(queue_.counts().unacked == unacked().size());
     RC_ASSERT(std::ssize(ready) - undelivered_ <= options_.settings.max_length.value_or(INT64_MAX));
-    for (const auto& [id, worker] : consumers_)
+    for (const auto& [id, worker] : consumers_) {
       RC_ASSERT(!has_credit(id) || !has_message_for(worker.rule));
+      RC_ASSERT(!queue_.supply_of(id).has_more);
+    }
     std::uint64_t delayed = 0;
     std::uint64_t unwanted = 0;
     for (const std::uint64_t seq : ready) {
@@ -572,6 +611,10 @@ RC_GTEST_PROP(SelectionModel, EachConsumerGetsTheFirstAvailableMessageThatItsRul
 
 RC_GTEST_PROP(SelectionModel, GroupsTakeTurnsWithinTheirLimitsAndTheRate, ()) {
   run_random_selection(32768, 102);
+}
+
+RC_GTEST_PROP(SelectionModel, GrantsAndChosenRetryTimesHoldAndEachDrainEndsWhenNothingIsLeft, ()) {
+  run_random_selection(32768, 120);
 }
 
 }  // namespace

@@ -33,6 +33,17 @@ std::vector<std::uint64_t> tags_of(const std::vector<UnackedDeliveries::Entry>& 
 
 using Tags = std::vector<std::uint64_t>;
 
+TEST(UnackedDeliveries, ARangeOfAnySizeTakesOnlyWhatIsUnsettled) {
+  auto unacked = with_tags({2, 3, 5, 8, 9});
+  std::vector<UnackedDeliveries::Entry> out;
+  unacked.take_range(10, UINT64_MAX, &out);
+  for (int i = 0; i < 10; ++i) unacked.take_range(3, 7, &out);
+  EXPECT_EQ(tags_of(out), (Tags{3, 5}));
+  unacked.take_range(0, UINT64_MAX, &out);
+  EXPECT_EQ(tags_of(out), (Tags{3, 5, 2, 8, 9}));
+  EXPECT_TRUE(unacked.empty());
+}
+
 TEST(UnackedDeliveries, EachIsTakenOnce) {
   auto unacked = with_tags({1, 2, 3});
   std::vector<UnackedDeliveries::Entry> out;
