@@ -14,7 +14,8 @@ bool is_history_header(std::string_view name) {
   return name == kDeaths || name.starts_with("x-first-death-") ||
          name.starts_with("x-last-death-") || name == "x-shovelled" ||
          name == "x-shovelled-timestamp" || name == "x-original-exchange" ||
-         name == "x-original-routing-key" || name == "x-original-cc";
+         name == "x-original-routing-key" || name == "x-original-cc" || name == "x-opt-reason" ||
+         name == "x-opt-condition" || name == "x-opt-info";
 }
 
 // Null: the message does not fit even so.

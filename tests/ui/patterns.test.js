@@ -52,7 +52,12 @@ pageTest('dead letters are counted by cause, are visible without scrolling, and 
   const shop = await openShop(it);
   await letDie(shop, 'eu', numbered(25));
   await eventually(async () => (await it.depth('dead.orders')) === 25);
-  await send(shop, 'orders', 'order.us.new', numbered(2), { expiration: 0, timestamp: 1e9, persistent: true });
+  await send(shop, 'orders', 'order.us.new', numbered(2), {
+    expiration: 0,
+    timestamp: 1e9,
+    persistent: true,
+    headers: { 'x-opt-reason': 'out of stock' },
+  });
   await eventually(async () => (await it.depth('dead.orders')) === 27);
   await it.visit('queue', { vhost: '/', name: 'dead.orders' });
   const sixth = await it.page.locator('.messages > li').nth(5).boundingBox();
@@ -63,7 +68,7 @@ pageTest('dead letters are counted by cause, are visible without scrolling, and 
   ]);
   await it.press('2 expired in orders.us');
   await it.sees('All matching messages');
-  await it.page.locator('.messages summary').first().click();
+  await it.page.locator('.messages summary', { hasText: 'out of stock' }).first().click();
   await it.sees(/Sep \d+, 2001/);
   await it.sees('2 (persistent)');
   assert.equal(await it.page.locator('.messages [open] pre .json-key').innerText(), '"order"');

@@ -100,6 +100,8 @@ export function messageDetails(message, actions = '') {
   const binary = message.payload_encoding === 'base64' || /[^\P{Cc}\t\r\n]/u.test(message.payload);
   const bytes = bodyBytes(message);
   const deaths = deathsOf(message);
+  // An AMQP 1.0 consumer can say why it has rejected or requeued the message.
+  const reason = headers['x-opt-reason'];
   const ownHeaders = Object.entries(headers).filter(([key]) => key !== 'x-death' || !deaths.length);
   return h(
     'details',
@@ -122,6 +124,7 @@ export function messageDetails(message, actions = '') {
       message.discard && [badge(sayDiscard(message.discard), 'warning'), ' '],
       deaths.length > 0 &&
         badge(t('message.died', { reason: sayValue(deaths[0].reason), queue: String(deaths[0].queue) }), 'warning'),
+      typeof reason === 'string' && [' ', badge(shortened(reason, 80), 'warning')],
       h('code', {}, binary ? t('message.binary') : firstLine(message.payload)),
     ),
     binary ? h('pre', { tabindex: 0, class: 'hex' }, hexDump(bytes)) : jsonBlock(message.payload),

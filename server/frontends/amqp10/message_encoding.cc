@@ -1,0 +1,31 @@
+#include "server/frontends/amqp10/message_encoding.h"
+
+#include <fmt/format.h>
+
+#include "protocol/amqp10/outgoing_message.h"
+#include "queue/amqp10_message.h"
+#include "server/frontends/amqp10/connection.h"
+
+namespace leveret::server::amqp10 {
+
+std::optional<MessagePieces> encode_for(OutgoingLink& link, const queue::Message& message,
+                                        bool redelivered, std::uint32_t failures) {
+  thread_local wire::OutgoingMessage encoder;
+  const wire::EncodedMessage encoded =
+      encoder.encode(queue::stored_form_of(message),
+                     {.exchange = message.exchange(),
+                      .routing_key = message.routing_key(),
+                      .first_acquirer = !redelivered,
+                      .delivery_count = failures,
+                      .mqtt_exchange = link.connection().settings().mqtt.exchange});
+  const std::uint64_t limit = link.max_message_size();
+  if (limit == 0 || encoded.size() <= limit)
+    return MessagePieces{encoded.before, encoded.payload, encoded.after};
+  link.fail(Error{condition::kMessageSizeExceeded,
+                  fmt::format("message size ({} bytes) > maximum message size ({} bytes); raise "
+                              "the receiver's max-message-size",
+                              encoded.size(), limit)});
+  return std::nullopt;
+}
+
+}  // namespace leveret::server::amqp10

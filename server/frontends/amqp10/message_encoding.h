@@ -1,0 +1,20 @@
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "server/frontends/amqp10/link.h"
+
+namespace leveret::server::amqp10 {
+
+using MessagePieces = std::array<std::string_view, 3>;
+
+// Encodes a message for OutgoingLink::send(). `failures` is the delivery-count of its header. The
+// result is valid until the next call on this thread. It is empty if the message exceeds the
+// client's max-message-size, and the link has then failed.
+std::optional<MessagePieces> encode_for(OutgoingLink& link, const queue::Message& message,
+                                        bool redelivered = false, std::uint32_t failures = 0);
+
+}  // namespace leveret::server::amqp10
