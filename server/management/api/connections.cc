@@ -310,11 +310,12 @@ void write_consumer(JsonWriter& out, const Call& call, const ConsumerRow& row) {
   out.field("prefetch_count", consumer.terms.prefetch)
       .field("consumer_timeout", consumer.ack_timeout_ms);
   out.field("messages_unacknowledged", row.unacked());
+  if (const auto credit = row.credit()) out.field("credit", *credit);
   if (call.asks("explain")) out.field("ack_time_ms", ack_time_ms(row, call.history));
   out.object("channel_details", [&] {
     out.field("name", channel_name(connection, *row.channel)).field("number", row.channel->number);
     out.field("connection_name", connection.name)
-        .field("user_provided_name", connection.client_name());
+        .field("user_provided_name", connection.shown_name());
     out.field("node", call.node.name).field("user", connection.user);
     out.field("peer_host", connection.peer.host).field("peer_port", connection.peer.port);
   });

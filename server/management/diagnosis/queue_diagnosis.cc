@@ -19,9 +19,9 @@ namespace {
 
 constexpr std::int64_t kMinuteMs = 60'000;
 constexpr std::int64_t kManyRedeliveries = 100;
-constexpr auto kTroubles =
-    std::to_array<std::string_view>({"full", "undeliverable", "paused", "stuck", "redelivers",
-                                     "dead_letters", "no_consumer", "unmatched", "grows"});
+constexpr auto kTroubles = std::to_array<std::string_view>(
+    {"full", "undeliverable", "paused", "stuck", "redelivers", "dead_letters", "no_consumer",
+     "no_credit", "unmatched", "grows"});
 
 // Applies Little's law. The short period suits a consumer that has just started, and the long
 // period suits a slow one.
@@ -68,6 +68,16 @@ bool QueueDiagnosis::is_full() const {
                           settings_.max_length_bytes.value_or(INT64_MAX));
 }
 
+bool QueueDiagnosis::lacks_credit() const {
+  const QueueState& state = queue_.state;
+  const auto& credits = state.credit_by_consumer;
+  if (credits.empty() || depth_.ready <= selection_.delayed + selection_.unmatched) return false;
+  if (state.active_tag)
+    return credits.front() == std::pair(state.unacked_by_consumer.front().first, 0U);
+  return credits.size() == depth_.consumers &&
+         std::ranges::all_of(credits, [](const auto& it) { return it.second == 0; });
+}
+
 bool QueueDiagnosis::may_have_trouble(const QueueState& state,
                                       const config::QueueSettings& settings) {
   return state.messages() + state.depth.dead + state.depth.waiting > 0 || state.depth.awaits_disk ||
@@ -95,6 +105,9 @@ bool QueueDiagnosis::is(std::string_view what) const {
   const bool unserved = depth_.ready > 0 && depth_.consumers == 0;
   if (what == "dead_letters") return unserved && queue_.state.head_is_dead_letter;
   if (what == "no_consumer") return unserved;
+  // A busy consumer often has no credit for a moment.
+  if (what == "no_credit")
+    return lacks_credit() && depth_.unacked == 0 && unserved_ms_ >= kMinuteMs;
   if (what == "unmatched") return selection_.unmatched > 0;
   if (what != "grows")
     throw std::invalid_argument(fmt::format(
@@ -134,7 +147,8 @@ Severity QueueDiagnosis::trouble_severity() const {
   const std::string_view what = trouble();
   if (what.empty()) return Severity::kNone;
   if (what == "paused") return Severity::kNotice;
-  const bool only_waits = what == "dead_letters" || what == "no_consumer" || what == "unmatched";
+  const bool only_waits =
+      what == "dead_letters" || what == "no_consumer" || what == "no_credit" || what == "unmatched";
   return only_waits && in_ == 0 ? Severity::kNotice : Severity::kWarning;
 }
 
@@ -175,7 +189,7 @@ std::string QueueDiagnosis::describe_consumers(const std::vector<ConsumerRow>& c
                   {{"n", consumers.size()}, {"name", consumers.front().connection->label()}});
   const std::string holding =
       format_text(bounded ? "why.held_of" : "why.held", {{"n", held}, {"allowed", allowed}});
-  return format_text(held == 0 ? "why.reads_slowly"
+  return format_text(held == 0 ? (lacks_credit() ? "why.no_credit" : "why.reads_slowly")
                      : each    ? "why.takes"
                                : "why.no_ack",
                      {{"n", consumers.size()},
@@ -288,7 +302,7 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
   if (what == "grows" && selection_.is_paced && queue_.state.could_deliver)
     return describe_flow("why.grows");
   if (what == "grows") return describe_flow("why.grows") + " " + describe_consumers(consumers);
-  if (what == "stuck")
+  if (what == "stuck" || what == "no_credit")
     return format_text("why.stuck", values) + " " + describe_consumers(consumers);
   if (what == "full" && mqtt::is_subscriber_queue(queue_.name()))
     return format_text(settings_.overflow == config::Overflow::kDropHead ? "why.full_mqtt"
@@ -323,7 +337,8 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
         {{"n", depth_.ready},
          {"time", duration_text(std::llround(static_cast<double>(depth_.ready) * 1000 / -rate))}});
   const bool waits_for_consumers = !consumers.empty() && !queue_.state.could_deliver &&
-                                   depth_.unacked > 0 && depth_.ready > selection_.delayed;
+                                   (depth_.unacked > 0 || lacks_credit()) &&
+                                   depth_.ready > selection_.delayed;
   const std::string cause = waits_for_consumers ? " " + describe_consumers(consumers) : "";
   if (in_ == 0 && change_ == 0)
     return format_text(queue_.state.messages() == 0 ? "why.idle" : "why.rests", values) + cause;

@@ -277,6 +277,12 @@ std::uint32_t ConsumerRow::unacked() const {
   return at != all.end() && at->first == consumer->id ? at->second : 0;
 }
 
+std::optional<std::uint32_t> ConsumerRow::credit() const {
+  const auto& all = queue->state.credit_by_consumer;
+  const auto at = std::lower_bound(all.begin(), all.end(), std::pair(consumer->id, 0U));
+  return at != all.end() && at->first == consumer->id ? std::optional(at->second) : std::nullopt;
+}
+
 std::vector<ConsumerRow> consumer_rows(const std::vector<ConnectionState>& connections,
                                        const QueueRows& queues) {
   const auto by_id = queues.by_id();

@@ -62,6 +62,18 @@ TEST_F(QueueDiagnosisTest, AConsumerIsStuckAfterAMinuteOrGoesInCircles) {
   EXPECT_TRUE(diagnose().reason({}).starts_with("Messages are redelivered repeatedly: 4,000"));
 }
 
+TEST_F(QueueDiagnosisTest, MissingCreditMattersAfterAMinuteIfNoActiveConsumerHasAny) {
+  row.state.depth = {.ready = 3, .consumers = 2};
+  row.state.unacked_by_consumer = {{ConsumerId{1}, 0}, {ConsumerId{2}, 0}};
+  row.state.credit_by_consumer = row.state.unacked_by_consumer;
+  EXPECT_EQ(diagnose(59'000).trouble(), "");
+  EXPECT_EQ(diagnose(61'000).trouble(), "no_credit");
+  row.state.credit_by_consumer.back().second = 5;
+  EXPECT_EQ(diagnose(61'000).trouble(), "");
+  row.state.active_tag = "first";
+  EXPECT_EQ(diagnose(61'000).trouble(), "no_credit");
+}
+
 TEST_F(QueueDiagnosisTest, AFullQueueMattersWhileItDropsOrRefuses) {
   row.state.depth = {.ready = 1, .consumers = 1};
   listed.settings.max_length = 1;
