@@ -20,6 +20,7 @@
 #include "queue/message_view.h"
 #include "server/core/queues/browser.h"
 #include "server/core/queues/loop_routes.h"
+#include "server/management/api/amqp10_message.h"
 #include "server/management/api/discarded.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/message_filter.h"
@@ -418,6 +419,7 @@ void write_browsed(JsonWriter& out, const Call& call, const ListedQueue& from,
   if (from.settings.holds_discards)
     out.object("discard", [&] { RecordedDiscard(message).write(out); });
   format.write(out, queue::MessageView(message), message.body());
+  write_amqp10_properties(out, message);
 }
 
 Endpoints browsing_endpoints() {

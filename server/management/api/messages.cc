@@ -7,11 +7,13 @@
 #include <stdexcept>
 #include <utility>
 
+#include "protocol/amqp10/stored_form.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/crypto.h"
 #include "protocol/named_properties.h"
 #include "protocol/utf8.h"
 #include "queue/message_view.h"
+#include "server/management/api/amqp10_message.h"
 #include "server/management/api/endpoints.h"
 
 // Publishes and gets messages with the same checks as an AMQP client.
@@ -46,6 +48,7 @@ void write_fetched(JsonWriter& out, const queue::MessageQueue::Got& got,
   out.field("exchange", message.exchange()).field("routing_key", message.routing_key());
   out.field("redelivered", got.redelivered).field("message_count", got.ready_left);
   format.write(out, queue::MessageView(message), message.body());
+  write_amqp10_properties(out, message);
 }
 
 HttpResponse get_messages(Call& call) {
@@ -141,6 +144,9 @@ void PayloadFormat::write(JsonWriter& out, const protocol::BasicProperties& prop
     out.field("payload", body.substr(0, protocol::utf8_cut(body, truncate_)))
         .field("payload_encoding", "string");
   }
+  if (always_base64_ || properties.type != protocol::amqp10::kEncodedBodyType) return;
+  if (const auto text = amqp10_body_text(body, bytes_left_out > 0, truncate_))
+    out.field("payload_text", *text);
 }
 
 std::string read_payload(const JsonFields& json) {

@@ -15,7 +15,8 @@ namespace leveret::server {
 class PayloadFormat {
  public:
   explicit PayloadFormat(const JsonFields& request);
-  // Writes "properties", "payload", "payload_encoding" and "payload_bytes".
+  // Writes "properties", "payload", "payload_encoding" and "payload_bytes", and "payload_text" for
+  // a body in the encoding of AMQP 1.0.
   // `bytes_left_out` counts the end of the body that `body` lacks.
   void write(JsonWriter& out, const protocol::BasicProperties& properties, std::string_view body,
              std::uint64_t bytes_left_out = 0) const;

@@ -231,6 +231,8 @@ FetchedMessage:
     payload_encoding: >-
       string|base64 With `auto`, a payload is in base64 if it is not UTF-8, or if it exceeds 256 KiB and over a quarter of it is
       control characters.
+    payload_text: string For a payload in the encoding of AMQP 1.0, its string, or else its value as JSON. It is cut at 256 KiB.
+    amqp10_properties: {subject: string, to: string, absolute_expiry_time: integer, group_sequence: integer, reply_to_group_id: string}
   exchange: string
   routing_key: string
   redelivered: boolean

@@ -30,6 +30,11 @@ std::string tail_destinations(const JsonFields& message) {
 
 std::string tail_body(const JsonFields& message, std::size_t bytes_max) {
   const std::int64_t bytes = message.integer("payload_bytes");
+  if (message.has("payload_text")) {
+    const std::string text = message.text("payload_text");
+    return fmt::format("{} (AMQP 1.0, {} bytes)",
+                       text.substr(0, protocol::utf8_cut(text, bytes_max)), bytes);
+  }
   if (message.text("payload_encoding") == "base64")
     return fmt::format("(binary, {})", count_of(bytes, "byte"));
   std::string body = message.text("payload");

@@ -49,11 +49,13 @@ std::string property_lines(std::string_view name, const protocol::FieldValue& va
 
 // Every line of the body is indented, so that a body cannot pass for the start of a message.
 std::string body_lines(const JsonFields& message) {
-  const bool is_binary = message.text_or("payload_encoding") == "base64";
+  const bool is_binary =
+      !message.has("payload_text") && message.text_or("payload_encoding") == "base64";
   std::string text = field_line(
       2, "body",
       count_of(message.integer("payload_bytes"), "byte") + (is_binary ? ", base64" : ""));
-  const std::string body = printable_lines(message.text_or("payload"));
+  const std::string body =
+      printable_lines(message.text_or("payload_text", message.text_or("payload")));
   for (std::string_view rest = body; !rest.empty();) {
     const auto [line, following] = split_at(rest, '\n');
     text += fmt::format("    {}\n", line);
@@ -72,6 +74,8 @@ std::string describe_message(const JsonFields& message) {
   text += field_line(2, "routing_key", message.text_or("routing_key"));
   const JsonFields properties = message.object("properties");
   for (const auto& [name, value] : properties.all()) text += property_lines(name, value);
+  const JsonFields of_amqp10 = message.object("amqp10_properties");
+  for (const auto& [name, value] : of_amqp10.all()) text += nested_lines(2, name, value);
   return text + body_lines(message);
 }
 
