@@ -70,7 +70,7 @@ type Queue = Resource &
     messages_waiting?: number;
     trouble:
       | '' | 'full' | 'undeliverable' | 'paused' | 'stuck' | 'redelivers' | 'dead_letters' | 'no_consumer' | 'unmatched'
-      | 'grows';
+      | 'no_credit' | 'grows';
     severity: Severity | 'none';
     reason: string;
     may_send: boolean;
@@ -109,6 +109,7 @@ type Client = Named &
     consumes: string[];
     publishes_to: string[];
     client_properties: Table;
+    container_id?: string;
     mqtt?: MqttDetails;
     stomp?: Texts<'session_id'>;
   };
@@ -128,6 +129,7 @@ type Consumer = Flags<'active' | 'exclusive' | 'ack_required'> &
     queue: Named;
     arguments: Table;
     ack_time_ms?: number;
+    credit?: number;
     offset_lag?: number;
     channel_details: Holder;
   };
@@ -140,6 +142,8 @@ type Held = Holder & Numbers<'id' | 'channel' | 'held_ms'> & { consumer_tag: str
 type Message = Texts<'exchange' | 'routing_key' | 'payload' | 'payload_encoding'> &
   Partial<Numbers<'id' | 'position' | 'age_ms'>> & {
     payload_bytes: number;
+    payload_text?: string;
+    amqp10_properties?: Table & { subject?: string };
     redelivered?: boolean;
     discard?: Discard;
     properties: Table & { headers?: Table };

@@ -6,7 +6,7 @@ import { aside, badge, badges, linkTo, nowrap, vhostNote } from './blocks.js';
 import { stuckBadge } from './stuck-clients.js';
 import { numberColumn, rateColumn, textColumn } from './table.js';
 
-/** @typedef {{name: string, user: string, user_provided_name?: string, client_properties?: Table}} NamedClient */
+/** @typedef {Pick<Client, 'name' | 'user'> & Partial<Client>} NamedClient */
 
 /**
  * Returns an empty string unless the client has sent this property as text.
@@ -19,7 +19,7 @@ export function clientProperty({ client_properties: properties }, name) {
 
 /** @param {NamedClient} client */
 export const clientName = (client) =>
-  client.user_provided_name || clientProperty(client, 'client_id') || client.name.split(' -> ')[0];
+  client.user_provided_name || clientProperty(client, 'client_id') || client.container_id || client.name.split(' -> ')[0];
 /**
  * Only those who watch may open the connections of others.
  * @param {NamedClient} client
@@ -69,6 +69,12 @@ function consumerDetails({ arguments: given, ...it }) {
   ];
 }
 
+/** @param {Consumer} consumer */
+function sayConsumerLimit({ credit, prefetch_count: prefetch }) {
+  if (credit !== undefined) return t('amqp10.credit_left', { n: credit });
+  return prefetch ? sayCount(prefetch) : t('no_limit');
+}
+
 /** @type {Column<Consumer>[]} */
 export const CONSUMER_COLUMNS = [
   { head: 'client', cell: ({ channel_details: it }) => clientLink({ ...it, name: it.connection_name }) },
@@ -78,7 +84,7 @@ export const CONSUMER_COLUMNS = [
     head: 'consumer.selector',
     cell: ({ arguments: { 'x-rule': rule } }) => typeof rule === 'string' && h('code', {}, rule),
   },
-  numberColumn('prefetch', 'prefetch_count', (n) => (n ? sayCount(n) : t('no_limit'))),
+  { ...numberColumn('prefetch', 'prefetch_count'), cell: sayConsumerLimit },
   numberColumn('unacked', 'messages_unacknowledged'),
   numberColumn('consumer.time', 'ack_time_ms', sayDuration),
 ];

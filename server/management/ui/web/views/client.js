@@ -5,6 +5,7 @@ import { live } from '../core/live.js';
 import { hasTag, session, vhostNames } from '../core/session.js';
 import { bytesPerSecond, sayBytes, sayCount, t } from '../core/words.js';
 import { mqttFacts, mqttSubscriptions } from '../mqtt/session.js';
+import { amqp10Sessions } from '../parts/amqp10-sessions.js';
 import {
   badge,
   badges,
@@ -70,6 +71,13 @@ function protocolFacts(it) {
       ['mqtt.packet_max', sayBytes(it.frame_max)],
     ];
   }
+  if (it.container_id !== undefined) {
+    return [
+      ['amqp10.container', it.container_id],
+      ...columnFacts(it, ['channels']),
+      ['client.frame_max', sayBytes(it.frame_max)],
+    ];
+  }
   return [
     ['client.id', clientProperty(it, 'client_id')],
     ['stomp.session', it.stomp?.session_id],
@@ -85,6 +93,7 @@ function protocolFacts(it) {
  */
 function channelsOrSubscriptions(client, path) {
   if (client.mqtt) return seesSession(client) && mqttSubscriptions(client.vhost, client.mqtt.client_id);
+  if (client.container_id !== undefined) return amqp10Sessions(client);
   if (client.stomp) return stompSubscriptions(client);
   return section(
     'channels',

@@ -20,7 +20,7 @@ export default () => [
         pagedList({
           path: pathOf('connections'),
           columns: CLIENT_COLUMNS,
-          fields: 'name,user,vhost,peer_port,first_channels,client_properties.client_id',
+          fields: 'name,user,vhost,peer_port,first_channels,container_id,client_properties.client_id',
           order: 'user_provided_name',
           empty: 'clients.none',
         }),
