@@ -97,7 +97,9 @@ function firstLine(payload) {
  */
 export function messageDetails(message, actions = '') {
   const { headers = {}, ...properties } = message.properties;
-  const binary = message.payload_encoding === 'base64' || /[^\P{Cc}\t\r\n]/u.test(message.payload);
+  const text = message.payload_text ?? (message.payload_encoding === 'base64' ? null : message.payload);
+  const binary = text === null || /[^\P{Cc}\t\r\n]/u.test(text);
+  const subject = message.amqp10_properties?.subject;
   const bytes = bodyBytes(message);
   const deaths = deathsOf(message);
   // An AMQP 1.0 consumer can say why it has rejected or requeued the message.
@@ -112,6 +114,7 @@ export function messageDetails(message, actions = '') {
       message.id !== undefined && h('span', { class: 'faint' }, `#${message.id} `),
       h('b', {}, message.routing_key),
       ' ',
+      subject && [badge(shortened(subject, 64)), ' '],
       aside(
         [
           sayBytes(message.payload_bytes),
@@ -125,9 +128,9 @@ export function messageDetails(message, actions = '') {
       deaths.length > 0 &&
         badge(t('message.died', { reason: sayValue(deaths[0].reason), queue: String(deaths[0].queue) }), 'warning'),
       typeof reason === 'string' && [' ', badge(shortened(reason, 80), 'warning')],
-      h('code', {}, binary ? t('message.binary') : firstLine(message.payload)),
+      h('code', {}, binary ? t('message.binary') : firstLine(text)),
     ),
-    binary ? h('pre', { tabindex: 0, class: 'hex' }, hexDump(bytes)) : jsonBlock(message.payload),
+    binary ? h('pre', { tabindex: 0, class: 'hex' }, hexDump(bytes)) : jsonBlock(text),
     bar(bytes.length < message.payload_bytes && aside(t('message.cut', { size: sayBytes(bytes.length) })), actions),
     section(
       'message.properties',
@@ -138,7 +141,7 @@ export function messageDetails(message, actions = '') {
           t('message.position'),
           message.position !== undefined && !('x-stream-offset' in headers) && sayCount(message.position + 1),
         ],
-        ...Object.entries(properties).map(
+        ...Object.entries({ ...message.amqp10_properties, ...properties }).map(
           ([name, value]) => /** @type {[string, Content]} */ ([name, sayProperty(name, value)]),
         ),
       ]),
