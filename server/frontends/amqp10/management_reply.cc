@@ -40,7 +40,7 @@ ManagementReply ManagementReply::of_queue(const ClientContext::DeclaredQueue& qu
   writer.string("name").string(queue.name);
   writer.string("vhost").string(vhost);
   writer.string("durable").boolean(description.durable);
-  writer.string("exclusive").boolean(description.exclusive || is_direct_reply);
+  writer.string("exclusive").boolean(description.exclusive);
   writer.string("auto_delete").boolean(description.auto_delete || is_direct_reply);
   writer.string("type").string(type);
   wire::write_field_table(writer.string("arguments"), protocol::FieldTable(arguments));
