@@ -162,13 +162,17 @@ void IncomingLink::take_transfer(const wire::Transfer& transfer, std::string_vie
 
 void IncomingLink::pass_on(const IncomingDelivery& delivery) {
   usual_bytes_ = std::max<std::uint64_t>(delivery.payload.size(), usual_bytes_ - usual_bytes_ / 8);
+  if (!publishes_) connection().note_adds_replies();
   const auto plan = [&] {
     const auto copy = std::make_shared<const std::string>(delivery.payload);
     const IncomingDelivery kept{delivery.id, delivery.settled, *copy};
     PermissionRetry retry{[this, copy, kept] { pass_on(kept); }};
     // The client would not know which settled messages to send again, so those wait.
     if (!kept.settled) {
-      retry.give_up = [this] { fail(Error{condition::kInternalError, kAuthUnavailableText}); };
+      retry.give_up = [this, kept] {
+        settle(kept, {wire::DeliveryState::Kind::kRejected,
+                      wire::Error{condition::kInternalError, kAuthUnavailableText}});
+      };
     }
     return retry;
   };
