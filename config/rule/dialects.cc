@@ -95,6 +95,12 @@ Field amqp_field(AmqpField which) {
   return field;
 }
 
+Field exists_field(const std::string& property) {
+  Field field = amqp_field(AmqpField::kExists);
+  field.name = "?" + property;
+  return field;
+}
+
 std::optional<Field> sql_field(std::string_view section, std::string name) {
   if (section.empty() || section == "a" || section == "application_properties")
     return application_property(std::move(name));

@@ -46,6 +46,7 @@ enum class AmqpField : std::uint8_t {
 
   kPriority,
   kCurrentTime,
+  kExists,  // Whether an application property is present, even as null. See exists_field().
   // Values that a JMS client shows in another form.
   kJmsMessageId,
   kJmsCorrelationId,
@@ -70,6 +71,8 @@ bool is_within_sql_limits(std::string_view text);
 // For the parser. The optional results are empty for what is invalid or not supported.
 
 Field amqp_field(AmqpField which);
+// The name of the result is "?" followed by `property`.
+Field exists_field(const std::string& property);
 // `section` is the text before the dot, or empty.
 std::optional<Field> sql_field(std::string_view section, std::string name);
 std::optional<Field> jms_field(std::string name);

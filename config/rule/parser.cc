@@ -435,6 +435,10 @@ class Parser {
       expect("(");
       expect(")");
       found = amqp_field(AmqpField::kCurrentTime);
+    } else if (begin.is("EXISTS")) {
+      expect("(");
+      found = exists_field(name("the name of an application property"));
+      expect(")");
     } else if (begin.kind == Token::Kind::kWord && take(".")) {
       found = sql_field(first, name("the name of a field"));
     } else {

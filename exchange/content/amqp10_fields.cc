@@ -105,13 +105,16 @@ void Amqp10Fields::open(const protocol::amqp10::StoredForm& message,
 }
 
 Value Amqp10Fields::get(const config::rule::Field& field, config::rule::WorkBudget& budget) {
-  if (field.kind == config::rule::Field::Kind::kAmqpField) return get_named(field.amqp);
-  const std::uint64_t entry_work = 20 + field.name.size() / 16;
+  const bool asks_presence = field.amqp == config::rule::AmqpField::kExists;
+  if (field.kind == config::rule::Field::Kind::kAmqpField && !asks_presence)
+    return get_named(field.amqp);
+  const std::string_view name = std::string_view(field.name).substr(asks_presence ? 1 : 0);
+  const std::uint64_t entry_work = 20 + name.size() / 16;
   for (const auto& [key, value] : message_.application_properties.entries()) {
     if (!budget.spend(entry_work)) break;
-    if (key.text() == field.name) return rule_value_of(value);
+    if (key.text() == name) return asks_presence ? Value::of_boolean(true) : rule_value_of(value);
   }
-  return {};
+  return asks_presence ? Value::of_boolean(false) : Value();
 }
 
 Value Amqp10Fields::get_named(config::rule::AmqpField which) {

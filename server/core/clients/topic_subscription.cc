@@ -4,6 +4,7 @@
 
 #include "config/model/refusals.h"
 #include "server/core/clients/questions.h"
+#include "server/core/control/queue_deletion.h"
 
 namespace leveret::server {
 
@@ -61,6 +62,17 @@ void delete_subscription(Connection& connection, const std::string& queue,
       return then(subscription_in_use_error(queue, client.vhost_name()));
     then(result.error);
   });
+}
+
+void delete_temporary_queue(Connection& connection, const std::string& name, bool if_unused,
+                            std::function<void()> then) {
+  const DeleteQueue wanted{connection.client().vhost_name(), name, connection.id(), if_unused};
+  ask_control<QueueDeleted>(
+      connection,
+      [wanted](Control& control, const Reply<QueueDeleted>& reply) {
+        delete_queue(control, wanted, reply);
+      },
+      [then = std::move(then)](const QueueDeleted&) { then(); });
 }
 
 }  // namespace leveret::server

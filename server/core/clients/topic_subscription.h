@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "server/core/clients/connection.h"
@@ -23,5 +24,9 @@ void subscribe_queue(Connection& connection, const std::string& queue, const Sub
 // Gives error 405 while the queue has consumers.
 void delete_subscription(Connection& connection, const std::string& queue,
                          Callback<ErrorResult> then);
+// For an exclusive or auto-delete queue that the broker has declared for the client. Like the usual
+// end of such a queue, this needs no permission. then() also runs if the queue stays.
+void delete_temporary_queue(Connection& connection, const std::string& name, bool if_unused,
+                            std::function<void()> then);
 
 }  // namespace leveret::server

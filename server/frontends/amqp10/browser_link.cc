@@ -1,20 +1,16 @@
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <cstdint>
-#include <fmt/format.h>
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "config/model/stream_arguments.h"
-#include "protocol/amqp10/outgoing_message.h"
-#include "queue/amqp10_message.h"
 #include "server/core/clients/queue_inspection.h"
 #include "server/frontends/amqp10/link_kinds.h"
+#include "server/frontends/amqp10/message_encoding.h"
 #include "server/frontends/amqp10/session.h"
 #include "server/frontends/amqp10/termini.h"
 
@@ -124,20 +120,10 @@ class BrowserLink final : public OutgoingLink {
   }
 
   void show(const queue::Entry& entry) {
-    thread_local wire::OutgoingMessage converter;
-    const queue::Message& message = *entry.message;
-    const wire::EncodedMessage encoded =
-        converter.encode(queue::stored_form_of(message),
-                         {message.exchange(), message.routing_key(), !entry.redelivered,
-                          entry.delivery_count, connection().settings().mqtt.exchange});
-    if (max_message_size() != 0 && encoded.size() > max_message_size()) {
-      return fail(Error{condition::kMessageSizeExceeded,
-                        fmt::format("the next message has {} bytes, and the link takes {} at most",
-                                    encoded.size(), max_message_size())});
-    }
-    const std::array pieces{encoded.before, encoded.payload, encoded.after};
+    const auto pieces = encode_for(*this, *entry.message, entry.redelivered, entry.delivery_count);
+    if (!pieces) return;
     // No unacked delivery has this tag, so an outcome finds nothing to settle.
-    send({pieces, &entry.message, session().consumers().next_tag(), sends_settled_});
+    send({*pieces, &entry.message, session().consumers().next_tag(), sends_settled_});
   }
 
   void shrink_batch() {

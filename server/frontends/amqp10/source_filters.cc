@@ -70,7 +70,6 @@ std::string literal_of(const Value& value) {
 
 // Returns what follows the field in its condition, or nothing for an unknown modifier.
 std::optional<std::string> test_for(const Value& wanted) {
-  if (wanted.is_null()) return "IS NOT NULL";
   const std::string_view text = wanted.string().value_or("");
   if (!text.starts_with('&')) return "= " + literal_of(wanted);
   if (text.starts_with("&&")) return "= " + text_literal(text.substr(1));
@@ -97,7 +96,9 @@ std::string read_field_filter(const Value& fields, bool of_application, std::str
     if (!sql->empty()) *sql += " AND ";
     std::string name(*key.text());
     if (of_application) {
-      *sql += fmt::format("[{}] {}", with_doubled(name, "[]"), *test);
+      name = fmt::format("[{}]", with_doubled(name, "[]"));
+      *sql +=
+          wanted.is_null() ? fmt::format("EXISTS({})", name) : fmt::format("{} {}", name, *test);
       continue;
     }
     std::ranges::replace(name, '-', '_');

@@ -14,6 +14,7 @@
 #include "protocol/base/words.h"
 #include "server/core/clients/names.h"
 #include "server/core/clients/queue_inspection.h"
+#include "server/core/clients/store_state.h"
 #include "server/core/clients/topic_subscription.h"
 #include "server/frontends/amqp10/source_filters.h"
 #include "server/frontends/amqp10/termini.h"
@@ -101,6 +102,8 @@ class SourceResolver final : public TerminusResolver {
     is_durable_ = source_.durable != 0 && source_.expiry_policy == "never";
     const bool is_shared = source_.capabilities.contains("shared");
     is_exclusive_ = is_durable_ && !is_shared;
+    if (is_durable_ && !topic_->rule.empty() && !may_store_trailers(connection_.loop()))
+      return wait_for_format();
     if (is_durable_ || is_shared)
       return look_up(source_.capabilities, [this] { resume_or_replace(); });
     // Permissions that were written for RabbitMQ expect amq.gen, but no router can have that name.
@@ -108,6 +111,21 @@ class SourceResolver final : public TerminusResolver {
         topic_->rule.empty() && !has_topic_capability(source_.capabilities);
     if (queue_.empty() && !is_server_named) queue_ = random_name(kSubscriptionPrefix);
     declare_temporary(queue_, [this] { bind(); });
+  }
+
+  // An older release would drop the binding with the rule, so the store must have a format that it
+  // refuses. A new cluster needs a few seconds to learn which formats its nodes read.
+  void wait_for_format() {
+    constexpr MonotonicMs kStepMs = 200;
+    constexpr MonotonicMs kWaitMsMax = 10'000;
+    waited_ms_ += kStepMs;
+    if (waited_ms_ > kWaitMsMax) {
+      return fail(
+          config::precondition_error("cannot store a selector until every cluster node and warm "
+                                     "standby has connected with a release that reads it"));
+    }
+    connection_.pause_for(kStepMs,
+                          [go_on = before([this] { subscribe(); })] { go_on(std::nullopt); });
   }
 
   // The links of a shared subscription are called NAME or NAME|ANYTHING.
@@ -227,6 +245,7 @@ class SourceResolver final : public TerminusResolver {
   // These are for a subscription.
   std::optional<SubscribedTopic> topic_;
   SubscribedTopics existing_;
+  MonotonicMs waited_ms_ = 0;
   bool is_durable_ = false;
   bool is_exclusive_ = false;
 };

@@ -27,11 +27,9 @@ struct OwnedQueue {
   bool is_shared = false;  // It stays while it has other consumers.
 };
 
-// For the client's detach, after the link's consumer is cancelled. An error belongs in the answer.
+// For the end of a link, after its consumer is cancelled. An error belongs in the broker's detach.
 void release_queue(Connection& connection, const OwnedQueue& queue, bool closed,
                    Callback<ErrorResult> then);
-// For a link that ends in another way while the connection stays open. It does not wait.
-void abandon_queue(Connection& connection, const OwnedQueue& queue);
 
 struct MessageRoute {
   std::string exchange;

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "protocol/utf8.h"
-#include "server/core/clients/temporary_queue.h"
+#include "server/core/auth/auth_service.h"
 #include "server/core/clients/topic_subscription.h"
 
 namespace leveret::server::amqp10 {
@@ -19,12 +19,6 @@ void release_queue(Connection& connection, const OwnedQueue& queue, bool closed,
   }
   delete_temporary_queue(connection, queue.name, /*if_unused=*/queue.is_shared,
                          [then] { then(std::nullopt); });
-}
-
-void abandon_queue(Connection& connection, const OwnedQueue& queue) {
-  // A shared queue is auto-delete.
-  if (queue.name.empty() || queue.is_durable || queue.is_shared) return;
-  abandon_temporary_queue(connection, queue.name);
 }
 
 std::optional<protocol::amqp10::Address> parse_node_address(std::string_view text, bool is_topic) {
@@ -63,7 +57,11 @@ void TerminusResolver::run() {
 Callback<ErrorResult> TerminusResolver::before(Step step) {
   return [self = shared_from_this(), step = std::move(step)](const ErrorResult& error) {
     if (error) return self->fail(*error);
-    self->connection_.with_permissions([self, step] { step(); });
+    self->connection_.with_permissions(
+        [self, step] { step(); },
+        [self] {
+          self->fail(make_error(protocol::ReplyCode::kInternalError, kAuthUnavailableText));
+        });
   };
 }
 
