@@ -8,6 +8,7 @@
 #include "exchange/content/message_fields.h"
 #include "exchange/content/rule_advice.h"
 #include "protocol/base/assert.h"
+#include "protocol/base/words.h"
 #include "tests/unit/exchange/router_rig.h"
 
 using namespace leveret;
@@ -20,7 +21,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto rule = config::rule::parse(text, &error);
   LEVERET_ASSERT(rule.has_value() == error.empty());
   LEVERET_ASSERT(config::rule::warnings(text).size() <= (rule ? 5 : 0));
-  if (!rule) return 0;
+  // UTC() may change between two evaluations.
+  if (!rule || lower_case(text).find("utc") != std::string::npos) return 0;
 
   // The headers are n, s, the table m = {n, s} and the array t = [s, {n, s}, 'x'].
   protocol::FieldTableBuilder table;

@@ -42,6 +42,14 @@ def symbol_array(names):
     return Array(proton.UNDESCRIBED, Data.SYMBOL, *map(symbol, names))
 
 
+def selector(text):
+    return {"jms-selector": Described(ulong(0x468c00000004), text)}
+
+
+def sql_filter(text):
+    return {"sql-filter": Described(symbol("amqp:sql-filter"), text)}
+
+
 def encode(value):
     """A Python int is a long. Proton has classes for the other types, such as `uint` and `symbol`."""
     data = Data()
