@@ -225,7 +225,8 @@ void ConsumerLink::release(Ending ending, const std::function<void()>& done) {
     ClientConsumers& consumers = session().consumers();
     if (const ClientConsumer* own = consumer()) consumers.cancel_now(*own);
     return_declined();
-    consumers.requeue(key_);
+    // As in RabbitMQ, an orderly detach is not a failed delivery.
+    consumers.requeue(key_, SettleMail::Kind::kUnprocessed);
     if (!outcomes_are_stalled(connection().loop())) loops.insert(queue_.loop);
   }
   connection().fence_returned(loops, [this, ending, done] {
