@@ -273,15 +273,9 @@ bool convert_amqp10(ConfSettings& conf, YamlNode* root) {
       conf.note(*of_plugin, "has no effect: set anonymous_login_user and anonymous_login_pass");
     }
   }
-  const ConfSettings::List mechanisms = conf.take_all("auth_mechanisms.");
-  if (!plugin_keys::set_anonymous("amqp10", user, conf.take("anonymous_login_pass"), root)) {
+  if (!plugin_keys::set_anonymous("amqp10", user, conf.take("anonymous_login_pass"), root))
     conf_set(root, "amqp10.anonymous", conf_scalar("false", {}));
-  } else if (user != nullptr && mechanisms.empty()) {
-    conf.note(
-        *user,
-        "admits AMQP 1.0 clients only from this host, unless auth_mechanisms lists ANONYMOUS");
-  }
-  return std::ranges::any_of(mechanisms,
+  return std::ranges::any_of(conf.take_all("auth_mechanisms."),
                              [](const ConfSetting* it) { return it->value == "ANONYMOUS"; });
 }
 
