@@ -51,7 +51,11 @@ std::string erlang_term(const protocol::FieldValue& value) {
 
 std::string rabbitmqctl_cell(const JsonFields& row, std::string_view column) {
   const protocol::FieldValue value = field_at(row, column);
-  if (column == "arguments" && value.table()) return printable(erlang_term(value));
+  // Tools for AMQP 1.0 clients look for the connection's name in RabbitMQ's format. The properties
+  // of other clients stay in JSON, which scripts for earlier releases expect.
+  const bool is_term =
+      column == "arguments" || (column == "client_properties" && row.has("container_id"));
+  if (is_term && value.table()) return printable(erlang_term(value));
   return column == "value" ? printable(cell_json(row, column)) : cell_text(row, column);
 }
 
