@@ -127,11 +127,11 @@ def refused(action, *arguments, **options):
 class Stream:
     """The bytes of a connection. `tls` is an SSLContext, `websocket` a path, and `before` goes ahead of both."""
 
-    def __init__(self, address, tls=None, websocket=None, before=b""):
+    def __init__(self, address, tls=None, websocket=None, before=b"", headers=None):
         self.websocket, self._input = None, b""
         if websocket:
             self.websocket = websocket_wire.WebSocket(
-                address, f"GET {websocket}", {"Sec-WebSocket-Protocol": "amqp"}, tls, before)
+                address, f"GET {websocket}", {"Sec-WebSocket-Protocol": "amqp"} | (headers or {}), tls, before)
             assert self.websocket.status == 101
             self.socket = self.websocket.socket
             return
