@@ -21,7 +21,7 @@ set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME leveret)
 set(CPACK_PACKAGE_CONTACT "Leveret <root@localhost>"
     CACHE STRING "Name and address of whoever answers for the package")
-set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "message broker for AMQP 0-9-1")
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "message broker for AMQP, MQTT and STOMP")
 set(CPACK_PACKAGE_DESCRIPTION
 "Clients written for RabbitMQ connect to it unchanged. It is one program that is
 configured with a YAML file. Persistent messages survive crashes and power

@@ -18,6 +18,7 @@ from page_reader import PageReader, matches
 TUTORIALS = {
     "README.md": 4,
     "docs/getting-started.md": 15,
+    "docs/amqp-1-0.md": 1,
     "docs/checking-configuration.md": 2,
     "docs/consumer-patterns.md": 3,
     "docs/content-routing.md": 3,

@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 from urllib.parse import parse_qs, quote, urlencode
 
+import amqp10_wire
 import amqp_wire
 import mqtt_wire
 import pytest
@@ -225,6 +226,14 @@ def test_every_operation_answers_as_described(api):
     client.send("GET search?q=o")
     client.send("GET connections?protocol=mqtt")
     client.send("GET retained-tree/{vhost}?prefix=a/")
+    with amqp10_wire.Client(api.daemon.address) as newer:
+        newer.sender("/queues/held").send_all(["text"], subject="s")
+        newer.receiver("/queues/log", filters={"rabbitmq:stream-offset-spec": "first"})
+        names = {"connection": api("GET", "connections?protocol=amqp10")[0]["name"], "queue": "held"}
+        for route in ("connections/{connection}/sessions", "vhosts/{vhost}/connections", "consumers/{vhost}"):
+            client.send("GET " + route, names=names)
+            client.unused.add("GET " + route)
+        client.send("POST queues/{vhost}/{queue}/peek", {"count": 1}, names)
     client.send_unused("GET")
     client.send("GET queues/{vhost}/{queue}?" + DETAILS, names={"queue": "log"})
     client.send("GET exchanges/{vhost}/{exchange}?" + DETAILS, names={"exchange": "in"})

@@ -138,7 +138,8 @@ def test_every_other_x_argument_and_header_is_in_the_manual():
     assert len(names) >= 65
     names -= words_in_code_spans("docs/scatter-gather.md", "docs/consumer-patterns.md")
     pages = (EXCHANGES, QUEUES, ROUTING, "docs/dead-letters.md", "docs/streams.md", "docs/mqtt.md",
-             "docs/stomp.md", "docs/shovels.md", "docs/federation.md", "docs/discarded-messages.md")
+             "docs/stomp.md", "docs/shovels.md", "docs/federation.md", "docs/discarded-messages.md",
+             "docs/amqp-1-0.md")
     # Names that only the broker sets are described beside its source.
     notes = ("exchange/README.md", "queue/selection/README.md", "server/frontends/mqtt/README.md",
              "server/links/README.md", "exchange/content/README.md")
