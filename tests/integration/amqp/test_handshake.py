@@ -51,10 +51,10 @@ def test_the_0_9_protocol_header_is_accepted(connect):
 
 
 @pytest.mark.parametrize("data", [
-    b"AMQP\x00\x00\x09\x02", b"AMQP\x00\x00\x0a\x01", b"AMQP\x03\x01\x00\x00", b"AMQP\x02\x01\x00\x00",
+    b"AMQP\x00\x00\x09\x02", b"AMQP\x00\x00\x0a\x01", b"AMQP\x03\x01\x01\x00", b"AMQP\x02\x01\x00\x01",
     b"AMQP\x00\x02\x00\x00", b"AMQPxxxx", b"GET / HTTP/1.1\r\n\r\n",
     b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", b"\x00" * 16, b"\xff" * 64,
-], ids=["0-9-2", "0-10-1", "sasl-1-0", "tls-1-0", "plain-1-0", "letters", "http", "tls", "zeros", "ones"])
+], ids=["0-9-2", "0-10-1", "sasl-1-1", "tls-1-0-1", "plain-2-0", "letters", "http", "tls", "zeros", "ones"])
 @pytest.mark.timed
 def test_a_bad_protocol_header_is_answered_with_the_right_one_and_close(connect, data):
     connection = connect.socket()
