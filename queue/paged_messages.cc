@@ -206,7 +206,8 @@ void PagedMessages::read_ahead(Effects* effects) {
       continue;
     }
     Page& page = *pages_.find(number)->second;
-    const std::uint64_t bytes = page.unmeasured ? page.location.total_bytes() : page.body_bytes;
+    const std::uint64_t bytes =
+        page.unmeasured ? page.location.total_bytes() : page.body_bytes + page.header_bytes;
     const bool large = bytes > kLargePage * page_sizes_.page_bytes;
     const std::uint64_t wanted = large || (thrifty_ != nullptr && *thrifty_) ? 1 : 2 * page.count;
     if (before < wanted) read_first_page(level, effects);

@@ -6,6 +6,9 @@ namespace leveret::server {
 
 void OutputQueue::borrow(queue::MessageRef message, std::string_view bytes) {
   if (bytes.empty()) return;
+  // The limits of the output count only these bytes, so they must not keep a larger trailer alive.
+  if (message != nullptr && message->trailer().size() > message->body_size()) [[unlikely]]
+    return copied_.append(bytes);
   borrowed_.push_back({copied_.size() - placed_, std::move(message), bytes});
   placed_ = copied_.size();
   borrowed_bytes_ += bytes.size();
