@@ -3,10 +3,13 @@ from contextlib import suppress
 
 from nodes import await_same_files, connect, eventually
 
+from amqp10_wire import ACCEPTED, Client, bare, message  # isort: skip
+
 PAGES = "limits: {paging_budget: 1MiB}"
 BODY = "b" * 50_000
 COUNT = 40
 VERSION_AT = 32
+AMQP10_MESSAGE = message([1], subject="kept", durable=True)
 
 
 def saved_format(node):
@@ -46,8 +49,12 @@ def test_a_source_shares_bodies_only_when_it_knows_its_standby(daemon):
     assert page_a_fan_out(source) != 2
     standby.start("--follow", source.peer_address).wait_log("the standby's files are valid")
     eventually(lambda: page_a_fan_out(source) == 2)
+    with Client(source.address) as client:
+        assert client.sender("/queues/purged").send(raw=AMQP10_MESSAGE) == ACCEPTED
     await_same_files(source, standby)
     source.kill()
     standby.kill()
     standby.start().wait_log("Server startup complete")
     assert connect(standby.address).channel().bodies("kept") == [BODY] * COUNT
+    with Client(standby.address) as client:
+        assert bare(client.receiver("/queues/purged", 1).receive().raw) == bare(AMQP10_MESSAGE)

@@ -8,4 +8,4 @@ target_sources(test_store PRIVATE ../queue/block_cache_test.cc)
 test_batch(alive_messages crc32c disk fake_disk file_name lost_inode message_record posix_disk queue_store
            record_batch held_records state_collector)
 test_batch(record_reader recovery_crash recovery repair store_model store_progress stream/log stream/segment
-           verify page_compaction)
+           verify page_compaction trailer_format)
