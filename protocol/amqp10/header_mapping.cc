@@ -163,8 +163,10 @@ std::optional<std::string_view> reply_to_property_of(const Value& address, std::
   return queue.size() <= kShortStringMax ? std::optional(queue) : std::nullopt;
 }
 
-bool needs_id_header(const Value& id) {
-  return id.binary() || id.text().value_or("").size() > kShortStringMax;
+std::optional<FieldValue> id_header_of(const Value& id) {
+  if (id.binary()) return FieldValue{'x', id.payload()};
+  if (id.text() && !short_text_of(id)) return FieldValue{'S', id.payload()};
+  return std::nullopt;
 }
 
 void write_id(Writer& writer, std::optional<std::string_view> property) {

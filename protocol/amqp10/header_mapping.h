@@ -18,7 +18,7 @@ inline constexpr std::string_view kCcAnnotation = "x-cc";
 inline constexpr std::string_view kExchangeAnnotation = "x-exchange";
 inline constexpr std::string_view kRoutingKeyAnnotation = "x-routing-key";
 inline constexpr std::string_view kTypeAnnotation = "x-basic-type";
-// These hold ids for which needs_id_header() is true.
+// These hold the results of id_header_of().
 inline constexpr std::string_view kMessageIdHeader = "x-message-id";
 inline constexpr std::string_view kCorrelationIdHeader = "x-correlation-id";
 // A larger annotation gets no header.
@@ -42,8 +42,8 @@ void write_annotation(Writer& writer, const FieldTable::Entry& header);
 std::optional<std::string_view> short_text_of(const Value& value);
 std::optional<std::string_view> id_property_of(const Value& id, std::string* scratch);
 std::optional<std::string_view> reply_to_property_of(const Value& address, std::string* scratch);
-// Whether the id is binary, or too long for a property.
-bool needs_id_header(const Value& id);
+// Only an id that is binary, or too long for a property, has a header.
+std::optional<FieldValue> id_header_of(const Value& id);
 
 // These reverse the functions above.
 void write_id(Writer& writer, std::optional<std::string_view> property);

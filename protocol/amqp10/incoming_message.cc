@@ -128,18 +128,21 @@ bool IncomingMessage::project_headers(const Sections& sections, std::size_t valu
     if (!fits()) return false;
   }
   std::ranges::sort(names_);
-  const auto add = [&](std::string_view name, const Value& value) {
+  const auto is_wanted = [&](std::string_view name, const Value& value) {
     return !name.empty() && value.payload().size() <= value_bytes_max &&
-           !std::ranges::binary_search(names_, name) && add_field(headers_, name, value);
+           !std::ranges::binary_search(names_, name);
   };
   const auto add_id = [&](std::string_view name, const Value& id) {
-    if (needs_id_header(id) && add(name, id))
-      names_.insert(std::ranges::lower_bound(names_, name), name);
+    const auto header = id_header_of(id);
+    if (!header || !is_wanted(name, id)) return;
+    headers_.value(name, *header);
+    names_.insert(std::ranges::lower_bound(names_, name), name);
   };
   add_id(kMessageIdHeader, sections.properties.message_id);
   add_id(kCorrelationIdHeader, sections.properties.correlation_id);
   for (const auto& [key, value] : sections.application_properties.entries()) {
-    if (add(header_of_application_property(key), value) && !fits()) return false;
+    const std::string_view name = header_of_application_property(key);
+    if (is_wanted(name, value) && add_field(headers_, name, value) && !fits()) return false;
   }
   return fits();
 }

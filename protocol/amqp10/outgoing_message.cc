@@ -157,21 +157,22 @@ void OutgoingMessage::write_annotations(const BasicProperties& properties, const
 }
 
 void OutgoingMessage::skip_headers_of_bare_message(const Trailer& trailer) {
-  const auto skip_if_unchanged = [this](std::string_view name, const Value& value) {
+  const auto skip_id = [&](std::string_view name, Value MessageProperties::*id) {
+    NamedHeader* header = find_header(name);
+    if (header == nullptr) return;
+    const auto original =
+        id_header_of(MessageProperties::of(Value::of(trailer.properties_section)).*id);
+    header->is_sent = original && is_same_field(header->value, *original);
+  };
+  skip_id(kMessageIdHeader, &MessageProperties::message_id);
+  skip_id(kCorrelationIdHeader, &MessageProperties::correlation_id);
+  for (const auto& [key, value] : Value::of(trailer.application_section).inner().entries()) {
+    const std::string_view name = header_of_application_property(key);
     NamedHeader* header = find_header(name);
     projected_.clear();
     if (header != nullptr && add_field(projected_, name, value))
       header->is_sent |= is_same_field(header->value, FieldTable(projected_.bytes()).get(name));
-  };
-  if (find_header(kMessageIdHeader) != nullptr || find_header(kCorrelationIdHeader) != nullptr) {
-    const auto original = MessageProperties::of(Value::of(trailer.properties_section));
-    if (needs_id_header(original.message_id))
-      skip_if_unchanged(kMessageIdHeader, original.message_id);
-    if (needs_id_header(original.correlation_id))
-      skip_if_unchanged(kCorrelationIdHeader, original.correlation_id);
   }
-  for (const auto& [key, value] : Value::of(trailer.application_section).inner().entries())
-    skip_if_unchanged(header_of_application_property(key), value);
 }
 
 // An annotation keeps its bytes, and so its type, unless the broker has changed or removed its
