@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -30,9 +32,13 @@ class PublisherLink final : public IncomingLink {
   void release(Ending ending, const std::function<void()>& done) override;
   bool takes_more() override;
   void review_target() override;
-  void on_message(const IncomingDelivery& delivery) override;
+  void on_message(const IncomingDelivery& delivery) override {
+    publish_message(delivery, /*may_declare=*/true);
+  }
   void on_lost() override;
 
+  void publish_message(const IncomingDelivery& delivery, bool may_declare);
+  void declare_and_publish(const IncomingDelivery& delivery, std::string_view address);
   ErrorResult find_route(const wire::Sections& sections);
   void submit(const IncomingDelivery& delivery, queue::MessageRef message);
   void follow_queues(const std::vector<QueueId>& queues);
@@ -117,7 +123,7 @@ ErrorResult PublisherLink::find_route(const wire::Sections& sections) {
   return std::nullopt;
 }
 
-void PublisherLink::on_message(const IncomingDelivery& delivery) {
+void PublisherLink::publish_message(const IncomingDelivery& delivery, bool may_declare) {
   thread_local wire::IncomingMessage converter;
   wire::Sections sections;
   wire::StoredForm stored;
@@ -132,6 +138,9 @@ void PublisherLink::on_message(const IncomingDelivery& delivery) {
     return;
   }
   if (const ErrorResult refusal = find_route(sections)) return refuse(delivery, *refusal);
+  if (route_.declares_queue && may_declare &&
+      !client().vhost()->routes->find_queue(route_.routing_key))
+    return declare_and_publish(delivery, *sections.properties.to.text());
 
   IncomingPublish& incoming = session().publisher().incoming();
   incoming.set_confirming(!delivery.settled);
@@ -144,6 +153,17 @@ void PublisherLink::on_message(const IncomingDelivery& delivery) {
     return refuse(delivery, *refusal);
   submit({delivery.id, delivery.settled, {}},
          queue::Message::create(parts, stored.body, stored.trailer));
+}
+
+void PublisherLink::declare_and_publish(const IncomingDelivery& delivery,
+                                        std::string_view address) {
+  const auto copy = std::make_shared<const std::string>(delivery.payload);
+  const IncomingDelivery kept{delivery.id, delivery.settled, *copy};
+  declare_jms_queue(connection(), address, [this, copy, kept](const ErrorResult& error) {
+    if (error) return refuse(kept, *error);
+    connection().with_permissions(
+        [this, copy, kept] { publish_message(kept, /*may_declare=*/false); });
+  });
 }
 
 void PublisherLink::submit(const IncomingDelivery& delivery, queue::MessageRef message) {

@@ -102,12 +102,13 @@ class TargetResolver final : public TerminusResolver {
 };
 
 // Qpid JMS marks each message with the kind of its destination.
-bool is_sent_to_jms_topic(const protocol::amqp10::Value& annotations) {
-  constexpr std::int64_t kTopic = 1;
-  constexpr std::int64_t kTemporaryTopic = 3;
-  const auto kind = annotations.get("x-opt-jms-dest").integer();
-  return kind == kTopic || kind == kTemporaryTopic;
-}
+enum class JmsDestination : std::int64_t {
+  kNone = -1,
+  kQueue,
+  kTopic,
+  kTemporaryQueue,
+  kTemporaryTopic
+};
 
 }  // namespace
 
@@ -116,11 +117,18 @@ void resolve_target(Connection& connection, const protocol::amqp10::Attach& atta
   std::make_shared<TargetResolver>(connection, attach, std::move(then))->run();
 }
 
+void declare_jms_queue(Connection& connection, std::string_view address,
+                       Callback<ErrorResult> then) {
+  resolve_target(connection, {.target = protocol::amqp10::Target{.address = address, .durable = 1}},
+                 [then = std::move(then)](const ResolvedTarget& target) { then(target.error); });
+}
+
 ErrorResult find_message_route(std::optional<std::string_view> to, std::string_view subject,
                                const protocol::amqp10::Value& annotations, MessageRoute* route) {
   // The beginnings of these errors are RabbitMQ's.
   if (!to) return config::precondition_error("anonymous terminus requires 'to' address to be set");
-  const bool is_topic = is_sent_to_jms_topic(annotations);
+  const JmsDestination jms{annotations.get("x-opt-jms-dest").integer().value_or(-1)};
+  const bool is_topic = jms == JmsDestination::kTopic || jms == JmsDestination::kTemporaryTopic;
   auto address = parse_node_address(*to, is_topic);
   if (!address) {
     const std::string shown(protocol::valid_utf8(*to) ? to->substr(0, protocol::utf8_cut(*to, 255))
@@ -132,8 +140,9 @@ ErrorResult find_message_route(std::optional<std::string_view> to, std::string_v
       return config::precondition_error("a subject that is a routing key has 255 bytes at most");
     address->key = subject;
   }
-  *route = {std::move(address->exchange), std::move(address->key),
-            is_topic && !address->names_queue()};
+  *route = {
+      std::move(address->exchange), std::move(address->key), is_topic && !address->names_queue(),
+      jms == JmsDestination::kQueue && address->kind == protocol::amqp10::Address::Kind::kBareName};
   return std::nullopt;
 }
 

@@ -36,6 +36,8 @@ struct MessageRoute {
   std::string routing_key;
   // JMS treats the outcome `released` as a failure, but a topic need not have subscribers.
   bool accepts_unroutable = false;
+  // The routing key is a JMS queue, which is declared if it is missing; see declare_jms_queue().
+  bool declares_queue = false;
 };
 
 struct ResolvedTarget {
@@ -62,6 +64,11 @@ void resolve_target(Connection& connection, const protocol::amqp10::Attach& atta
 // map of message annotations, or null.
 ErrorResult find_message_route(std::optional<std::string_view> to, std::string_view subject,
                                const protocol::amqp10::Value& annotations, MessageRoute* route);
+
+// Does what the attach of a JMS producer for that queue would do. A JMSContext has only anonymous
+// producers.
+void declare_jms_queue(Connection& connection, std::string_view address,
+                       Callback<ErrorResult> then);
 
 struct ResolvedSource {
   ErrorResult error;

@@ -54,6 +54,16 @@ def test_a_declared_queue_is_durable_for_a_durable_terminus_and_for_jms(connect1
             assert client.manage("GET", queue_address(queue))[1]["durable"] == bool(options)
 
 
+def test_an_anonymous_link_declares_only_the_queues_of_jms(connect10, name):
+    client, queue, jms = connect10(), name(), {"x-opt-jms-dest": byte(0)}
+    sender = client.sender()
+    assert sender.send(address=queue) == sender.send(address=queue_address(queue), annotations=jms) == RELEASED
+    assert sender.send(address=name() + "\n", annotations=jms) == RELEASED
+    sender.send_all([b"0", b"1", b"2"], address=queue, annotations=jms)
+    assert numbers(client.receiver(queue_address(queue))) == [0, 1, 2]
+    assert refused(sender.send, address="amq.reserved", annotations=jms).condition == DENIED
+
+
 def test_a_bad_address_refuses_only_the_link(connect10, name):
     client = connect10()
     for attach in (client.sender, client.receiver):
@@ -169,6 +179,7 @@ def test_every_step_waits_for_the_auth_service(start_node):  # noqa: F811
     with auth_mocks.serve(lambda *_: "allow") as service:
         node = start_node(auth=service.as_auth_service())
         client, one = node.amqp10("outsider"), {"filters": selector("n = 1")}
+        assert client.sender().send(address="new", annotations={"x-opt-jms-dest": byte(0)}) == ACCEPTED
         links = [client.receiver("news", **options, **one) for options in (TOPIC, DURABLE, {})]
         links.append(client.receiver(dynamic=True))
         publish(client, "news", 1, 2)

@@ -105,7 +105,9 @@ public class JmsChecks {
   static void selectors(Connection connection) throws Exception {
     Session session = connection.createSession();
     Queue queue = session.createQueue(unique("queue"));
-    send(session, queue, "ab");
+    // An anonymous producer also declares its queue.
+    session.createProducer(null).send(queue, session.createTextMessage("a"));
+    send(session, queue, "b");
     Message message = session.createTextMessage("c");
     message.setJMSCorrelationID("order-7");
     message.setJMSType("order");
