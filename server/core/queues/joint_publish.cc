@@ -53,12 +53,16 @@ struct Joint {
   bool has_one_queue = false;
   bool stored = false;        // by a queue that has accepted it, or would have been
   bool other_record = false;  // some queue does have it in another record
+  // A transient message that some queue does not store. Its key would outlive that copy, and make
+  // the exchange drop a persistent resend.
+  bool has_transient_copy = false;
   bool keys_placed = false;
   queue::MessageRef held_back;  // what the record holds instead of `message`, if anything
 
   const queue::MessageRef& recorded() const { return held_back ? held_back : message; }
   bool lacks_keys() const {
-    return claims && !keys_placed && accepted && stored && claims->has_key_queue();
+    return claims && !keys_placed && accepted && stored && !has_transient_copy &&
+           claims->has_key_queue();
   }
   Targets all() const {
     std::size_t count = 0;
@@ -78,6 +82,7 @@ struct Part {
   bool awaits_original = false;
   bool stored = false;
   bool other_record = false;
+  bool has_transient_copy = false;
   queue::MessageRef held_back;
   Targets targets;
 
@@ -101,7 +106,11 @@ Part publish_here(Loop& loop, const Joint& joint, const std::vector<QueueId>& qu
       part.outcome.cycle = true;
       continue;
     }
-    part.stored |= host->core().stores(*joint.message);
+    if (host->core().stores(*joint.message)) {
+      part.stored = true;
+    } else if (!joint.message->persistent()) {
+      part.has_transient_copy = true;
+    }
     // A delay queue stores a changed copy. If no other queue needs the record, the copy can share
     // it with the keys.
     if (joint.claims && joint.has_one_queue && host->settings().delays) {
@@ -204,6 +213,7 @@ void take(Loop& loop, const std::shared_ptr<Joint>& joint, std::uint16_t index, 
   joint->awaits_original |= part.awaits_original;
   joint->stored |= part.stored;
   joint->other_record |= part.other_record;
+  joint->has_transient_copy |= part.has_transient_copy;
   if (part.held_back) joint->held_back = std::move(part.held_back);
   if (!part.targets.empty()) {
     Targets& held = joint->held[index];

@@ -124,6 +124,16 @@ def test_a_transaction_is_deduplicated_when_it_is_committed(daemon, connect, con
     assert channel.bodies("q") == list("abc")
 
 
+def test_a_persistent_resend_reaches_the_queue_that_has_lost_a_transient_original(daemon, confirming):
+    channel = confirming(daemon)
+    declare(channel)
+    channel.bind(channel.queue("quorum", durable=True, arguments={"x-queue-type": "quorum"}), "once")
+    send(channel, "a", delivery_mode=1)
+    channel = confirming(crash(daemon).start())
+    assert send(channel, "a") == {"basic.ack"}
+    assert channel.bodies("q") == ["a"]
+
+
 def test_stored_keys_are_bounded_and_need_a_stored_message(daemon, confirming):
     channel = confirming(daemon)
     declare(channel, DISK | {"x-cache-size": 3})
