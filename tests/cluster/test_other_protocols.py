@@ -1,8 +1,9 @@
-"""MQTT, STOMP and WebSockets through a follower, and on a warm standby that has taken over."""
+"""AMQP 1.0, MQTT, STOMP and WebSockets through a follower, and on a warm standby that has taken over."""
 import re
 import socket
 
-from nodes import PATIENCE, eventually
+from nodes import PATIENCE, await_service, eventually
+from amqp10_wire import ACCEPTED, Client, bare, message
 from websocket_wire import BINARY, WebSocket, listener_address, mqtt_connect
 
 STARTED = "Server startup complete"
@@ -35,10 +36,33 @@ def check_each_listener(node):
                    "a list of the three connections")
 
 
+def check_amqp10_across_a_leader_change(cluster):
+    leader, survivors = cluster.leader(), cluster.followers()
+    sent = [message(body, durable=True, subject="s", id=7) for body in (b"accepted", "held", bytes(300_000), [1.5])]
+    with Client(survivors[0].address) as client:
+        assert client.manage("PUT", "/queues/q", {"durable": True})[0] == 201
+        sender, receiver = client.sender("/queues/q"), client.receiver("/queues/q", credit=2)
+        assert [sender.send(raw=raw) for raw in sent[:2]] == [ACCEPTED] * 2
+        receiver.take(2)[0].accept()
+        # These are replicated after the outcome above.
+        assert client.manage("GET", "/queues/q")[0] == 200
+        assert [sender.send(raw=raw) for raw in sent[2:]] == [ACCEPTED] * 2
+        leader.kill()
+        client.ended()
+    for node in survivors:
+        await_service([node])
+    with Client(cluster.followers()[0].address) as client:
+        assert client.sender("/queues/q").send(raw=sent[0]) == ACCEPTED
+        received = client.receiver("/queues/q").drain(10)
+        assert [bare(it.raw) for it in received] == [bare(raw) for raw in sent[1:] + sent[:1]]
+        assert not received[0].message.first_acquirer
+
+
 def test_a_follower_relays_each_protocol(unstarted):
     for node in unstarted.nodes:
         add_listeners(node)
     check_each_listener(unstarted.start().followers()[0])
+    check_amqp10_across_a_leader_change(unstarted)
 
 
 def test_a_warm_standby_opens_the_listeners_only_when_it_takes_over(daemon):

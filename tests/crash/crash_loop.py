@@ -20,6 +20,7 @@ import time
 from collections import Counter
 from pathlib import Path
 
+import amqp10_clients
 import topology
 from broker import Broker, NotStarted
 from definitions import Definitions
@@ -31,12 +32,14 @@ from sync_times import PROMISE, SyncTimes
 from wire import ClosedByBroker, NoReply, SocketClosed, connect
 from workers import leave_out
 
+from amqp10_wire import Ended
+
 FRESH_EVERY = 10            # rounds with one data directory
 KEPT_MAX = 3                # data directories kept aside
 DELAYED_LIMIT = 10.0       # seconds in which all delays are over
 NOTICED = 2.0               # seconds in which a broker gives back what lost clients held
 COPY_MAX = 1 << 30          # octets of a data directory that is copied before each start
-FAILURES = (NotStarted, SocketClosed, NoReply, ClosedByBroker, OSError)
+FAILURES = (NotStarted, SocketClosed, NoReply, ClosedByBroker, Ended, OSError)
 # The broker's session may have a scheduler group of its own, and nice only counts within that group.
 HIGH_PRIORITY = ["sh", "-c", 'echo -15 >/proc/self/autogroup; exec nice -n -15 "$@"', "sh"]
 
@@ -52,20 +55,21 @@ class Life:
         prefix = HIGH_PRIORITY if self.syncs else []
         self.broker = Broker(directory, disk.data, options.loops, prefix, paging_budget=options.paging_budget,
                              environment=self.syncs.environment() if self.syncs else None)
-        self.ledger = Ledger(topology.queues())
+        self.ledger = Ledger(topology.queues() + amqp10_clients.queues())
         self.definitions = Definitions(self.ledger.violations)
         self.skipped = Counter()
         self.grace = PROMISE
         self.broker.start()
         connection = connect(self.broker.address)
         topology.declare(self.definitions, connection.channel().call)
+        amqp10_clients.declare(self.definitions, connection.channel().call)
         connection.close()
 
     def round(self, number, last):
         """Load, crash, restart, drain, check. Returns the seconds the restart took."""
         load = Load(self.broker.address, self.ledger, self.definitions, f"{self.options.seed}.{number}")
         self.disk.settle()
-        load.start()
+        load.start(amqp10_clients.WORKERS)
         seconds = self.rng.uniform(self.options.seconds_min, self.options.seconds_max)
         due = time.monotonic() + seconds
         time.sleep(seconds)
@@ -143,6 +147,8 @@ class Life:
                 for name in group:
                     drain_all(self.broker.address, self.ledger, name)
                 self.ledger.judge(group)
+        if last or self.rng.random() < 0.7:
+            amqp10_clients.check(self.broker.address, self.ledger)
 
     def _await_delayed(self):
         """Until every delay is over."""
