@@ -5,6 +5,7 @@ import re
 import subprocess
 import time
 
+import amqp10_wire
 import amqp_wire
 import auth_mocks
 import mqtt_wire
@@ -72,6 +73,11 @@ class Broker:
         connection = amqp_wire.connect(self.daemon.address)
         self.connections.callback(connection.drop)
         return connection.channel()
+
+    def amqp10(self):
+        client = amqp10_wire.Client(self.daemon.address)
+        self.connections.callback(client.drop)
+        return client
 
     def stomp(self, **headers):
         return self._adopt(stomp_wire.Client(self.daemon)).connect(**headers)

@@ -3,7 +3,9 @@
 An outcome is "ack", "reject" (without requeue), "requeue" (a reject with requeue) or "nack" (with requeue).
 sync() makes the settlements so far survive SIGKILL, and takes in the deliveries that have come.
 """
+from amqp10_wire import bare, queue_address
 from messages import SELECTORS
+from proton import int32
 
 
 def take_deliveries(channel):
@@ -80,6 +82,50 @@ class AmqpConsumer(Consumer):
             self.channel.connection.reset()
         else:
             self.channel.connection.close()
+
+
+class Amqp10Consumer(Consumer):
+    """Grants one credit for each settlement. Its "nack" is a "release", which does not count as an attempt."""
+
+    def __init__(self, broker, ledger, selector, prefetch, priority):
+        # A JMS selector cannot look into the body.
+        super().__init__(ledger, None if "body." in str(selector) else selector, prefetch)
+        self.client, self.address = broker.amqp10(), queue_address(ledger.name)
+        filters = self.selector and {"apache.org:selector-filter:string": self.selector}
+        self.link = self.client.receiver(self.address, prefetch, filters=filters,
+                                         properties={"rabbitmq:priority": int32(priority)})
+
+    def settle(self, index, outcome):
+        super().settle(index, "release" if outcome == "nack" else outcome)
+
+    def send_outcome(self, delivery, outcome):
+        if outcome == "requeue":
+            delivery.modify(failed=True, annotations={"x-opt-reason": "busy"} if len(self.held) % 2 else None)
+        elif outcome == "reject":
+            delivery.reject("app:invalid", "no address")
+        elif outcome == "release":
+            delivery.release()
+        else:
+            delivery.accept()
+        self.link.flow(1)
+
+    def sync(self):
+        self.client.manage("GET", self.address)
+        self.unsynced.clear()
+        for delivery in iter(self.link.poll, None):
+            headers = {**delivery.annotations, "x-delivery-count": delivery.message.delivery_count}
+            self.on_delivery(delivery.body, headers, delivery)
+            message = self.held[-1][0]
+            # Resends use AMQP 0-9-1, and have no subject.
+            if message.is_amqp10 and (delivery.message.subject or message.id not in self.ledger.repeatable):
+                assert bare(delivery.raw) == message.bare_sections(), f"corrupt: the sections of {message} have changed"
+        assert len(self.held) <= self.prefetch, f"count: {self.ledger.name} delivered without credit"
+
+    def close(self, abruptly):
+        if abruptly:
+            self.client.drop()
+        else:
+            self.client.close()
 
 
 class StompConsumer(Consumer):

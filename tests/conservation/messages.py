@@ -1,6 +1,8 @@
 """The messages of a scenario, and the selectors that consumers use."""
 from dataclasses import dataclass
 
+from amqp10_wire import section, symbol_keys
+
 COLOURS = ("red", "green", "blue", "grey")
 # Each rule with the same condition in Python. None is a consumer without a selector.
 SELECTORS = {
@@ -23,6 +25,7 @@ class Message:
     priority: int = 0
     ttl_ms: int | None = None
     persistent: bool = True
+    is_amqp10: bool = False
 
     def body(self):
         padding = b"%07d " % self.id * (self.padding_bytes // 8)
@@ -33,6 +36,12 @@ class Message:
         """All values are text, so that every protocol can carry them."""
         return {"customer": str(self.customer), "colour": self.colour, "x-deduplication-header": str(self.id),
                 "lasting": "yes" if self.ttl_ms is None else "no"}
+
+    def bare_sections(self):
+        """What an AMQP 1.0 publisher sends, and an AMQP 1.0 consumer must get byte for byte."""
+        return (section("properties", [None, None, None, "subject"]) +
+                section("application_properties", self.headers()) + section("data", self.body()) +
+                section("footer", symbol_keys({"x-id": self.id})))
 
 
 def id_of(body):

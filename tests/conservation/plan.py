@@ -9,7 +9,7 @@ FEATURES = {
     "paging": 0.85, "restart": 0.7, "kill": 0.7, "policy": 0.6, "pause": 0.2, "move": 0.4, "purge": 0.2,
     "expiration": 0.3, "transient": 0.4, "alternate": 0.6, "resend": 0.8, "tx": 0.4, "stomp": 0.4, "mqtt": 0.4,
     "shovel": 0.2, "devices": 0.25, "auth-failures": 0.6, "qos0": 0.5, "topics": 0.15, "gathers": 0.2, "slips": 0.2,
-    "retries": 0.2, "balance": 1, "discarded": 0.5,
+    "retries": 0.2, "balance": 1, "discarded": 0.5, "amqp10": 0.6,
 }
 ENTRY_TYPES = ("direct", "direct", "x-router", "x-routing-slip", "x-message-deduplication", "x-delayed-message")
 # How often a step occurs. A step that is named like a feature occurs only with that feature.
@@ -83,10 +83,10 @@ def step_options(rng, plan, action):
         case "publish":
             count, size = rng.choice(BATCHES)
             # A refusal would close a STOMP connection, or the channel of a transaction.
-            through = client("mqtt", "shovel") if plan.may_refuse() else client("mqtt", "shovel", "stomp", "tx")
+            through = client("amqp10", "mqtt", "shovel", *([] if plan.may_refuse() else ["stomp", "tx"]))
             return {"count": count, "size": size, "through": through}
         case "consume":
-            return {"through": client("stomp", "tx"), "selector": rng.choice([None, None, *SELECTORS]),
+            return {"through": client("amqp10", "stomp", "tx"), "selector": rng.choice([None, None, *SELECTORS]),
                     "prefetch": rng.choice([1, 5, 30, 100])}
         case "work" | "get":
             return {"count": rng.choice([5, 30, 100]), "outcomes": rng.choice(OUTCOME_MIXES)}

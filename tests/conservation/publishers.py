@@ -1,5 +1,7 @@
 """Publishers for each protocol. Each sends a batch on a new connection, and returns the confirmed messages."""
+from amqp10_wire import ACCEPTED, exchange_address, section, symbol_keys
 from mqtt_wire import PUBACK
+from proton import ubyte, uint
 
 
 def send(channel, exchange, message, extra_headers):
@@ -36,6 +38,18 @@ def in_transaction(broker, exchange, messages, extra_headers):
     channel.call("tx.commit")
     channel.connection.close()
     return messages
+
+
+def with_amqp10(broker, exchange, messages, extra_headers):
+    with broker.amqp10() as client:
+        links = {key: client.sender(exchange_address(exchange, key)) for key in sorted({it.key for it in messages})}
+        sent = {}
+        for message in messages:
+            header = [message.persistent, ubyte(message.priority)]
+            header += [] if message.ttl_ms is None else [uint(message.ttl_ms)]
+            head = section("header", header) + section("message_annotations", symbol_keys(extra_headers(message)))
+            sent[message] = links[message.key].post(raw=head + message.bare_sections())
+        return [message for message, delivery in sent.items() if delivery.outcome() == ACCEPTED]
 
 
 def with_stomp(broker, exchange, messages, transaction):

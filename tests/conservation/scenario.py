@@ -8,7 +8,7 @@ import time
 import audit
 import publishers
 import topology
-from consumers import AmqpConsumer, StompConsumer, take_deliveries
+from consumers import Amqp10Consumer, AmqpConsumer, StompConsumer, take_deliveries
 from gathers import Gathers
 from ledger import Ledger, UnroutedLedger
 from messages import COLOURS, Message
@@ -68,7 +68,7 @@ class Scenario:
             # An unrouted message would keep its expiration in the sink.
             ttl_ms = rng.randrange(400) if rng.random() < expiring and key != "unrouted" else None
             message = Message(next(self.ids), key, rng.randrange(size), customer, colour, rng.choice([0, 0, 1, 4]),
-                              ttl_ms, persistent=rng.random() >= transient)
+                              ttl_ms, persistent=rng.random() >= transient, is_amqp10=through == "amqp10")
             batch.append(message)
             if through in ("mqtt", "shovel") or self.plan.entry_type == "x-router" or not message.persistent:
                 self.ledgers["unrouted"].unkept.add(message.id)
@@ -89,6 +89,8 @@ class Scenario:
         batch = self._new_batch(ledger, rng, count, size, through)
         if through == "mqtt":
             confirmed = publishers.with_mqtt(self.broker, batch)
+        elif through == "amqp10":
+            confirmed = publishers.with_amqp10(self.broker, "entry", batch, self.entry_headers)
         elif through == "stomp":
             confirmed = publishers.with_stomp(self.broker, "entry", batch, rng.choice([None, "t"]))
         elif through == "tx":
@@ -96,7 +98,11 @@ class Scenario:
         else:
             exchange = "outbox" if through == "shovel" else "entry"
             confirmed = publishers.with_confirms(self.broker, exchange, batch, self.entry_headers)
-        assert self.plan.may_refuse() or len(confirmed) == count, f"refused: {count - len(confirmed)} messages"
+        refused = set(batch) - set(confirmed)
+        if through == "amqp10" and "alternate" not in self.plan.features:
+            # This protocol gives an unroutable message back to its publisher.
+            refused = {message for message in refused if message.key != "unrouted"}
+        assert self.plan.may_refuse() or not refused, f"refused: {len(refused)} messages"
         self._record_confirms(confirmed)
 
     def _send_again(self, messages):
@@ -123,8 +129,9 @@ class Scenario:
 
     def consume(self, ledger, rng, through, selector, prefetch):
         options = self.broker, ledger, selector, prefetch, rng.choice([0, 0, 5])
-        self.consumers.append(StompConsumer(*options) if through == "stomp" else
-                              AmqpConsumer(*options, transactional=through == "tx"))
+        kinds = {"amqp": AmqpConsumer, "tx": functools.partial(AmqpConsumer, transactional=True),
+                 "amqp10": Amqp10Consumer, "stomp": StompConsumer}
+        self.consumers.append(kinds[through](*options))
 
     def _busy_consumers(self):
         """The consumers that hold messages. If there are none, it gives deliveries a moment to arrive."""
@@ -237,7 +244,9 @@ class Scenario:
         for ledger in self.queues.values():
             if ledger.paused:
                 self.pause(ledger, rng)
-            self.consume(ledger, rng, "amqp", None, 100)
+            # Only AMQP 1.0 can compare the sections of its messages.
+            has_sections = any(ledger.sent[number].is_amqp10 for number in ledger.missing())
+            self.consume(ledger, rng, "amqp10" if has_sections else "amqp", None, 100)
         sinks = self.broker.amqp()
         for ledger in self.ledgers.values():
             sinks.consume(ledger.sink, tag=ledger.name)
