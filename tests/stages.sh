@@ -265,7 +265,7 @@ stage_python_clients() { client_tests pika py-amqp kombu aio-pika celery queue-f
 stage_wire_one_loop() {
   local names='acks|confirms|consumer_patterns|deduplication|delayed_exchange|direct_reply_to|exclusive|flow_control|gather'
   names+='|get|group_commit|mandatory|memory_budget|mqtt|qos|queue_features_.*|queue_lifecycle|recover|requeue_order'
-  names+='|restart|routing_slip|shovels|stomp|stream_clients|tx|websocket'
+  names+='|restart|routing_slip|shovels|stomp|stream_clients|tx|websocket|amqp10_(credit|outcomes|publishers)'
   wire_tests full 1 "$(by_length "test_($names)[.]py" .)"
 }
 
@@ -279,7 +279,7 @@ stage_cluster() { npm_install tests/interop/node && cluster_tests full 1; }
 stage_wire_follower() {
   local names='confirms|tx|get|large_messages|frame_max|framing_errors|exclusive|qos|direct_reply_to|permissions'
   local files
-  names+='|recover|mandatory|negotiation|stream_clients|gather'
+  names+='|recover|mandatory|negotiation|stream_clients|gather|amqp10_(credit|sessions)'
   mapfile -t files < <(find tests/integration -name 'test_*.py' | grep -E "$(by_length "test_($names)[.]py" .)" | sort)
   use_daemon full && LEVERET_TEST_THROUGH_FOLLOWER=1 pytest "${files[@]}"
 }
@@ -384,7 +384,8 @@ stage_wire_tsan() {
   # The tests in which threads meet.
   local pattern='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|diagnosis|direct_reply|exclusive'
   pattern+='|federation_(failures|links)|gather|log[.]|logins|mqtt|queue_features_dead|queue_life|recent|restart|retained'
-  pattern+='|router_control|shovel_failures|shovels|signals|stomp|streams|websocket)'
+  pattern+='|router_control|shovel_failures|shovels|signals|stomp|streams|websocket'
+  pattern+='|amqp10_(credit|management|outcomes|publishers|termini))'
   wire_tests tsan 4 "$(by_length "$pattern" .)" -m "not memory"
 }
 
