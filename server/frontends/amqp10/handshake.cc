@@ -149,7 +149,8 @@ void Handshake::open_vhost(const std::string& vhost) {
     if (error) {
       // Only the connection limits are checked after the vhost was entered.
       std::string_view reason = condition::kResourceLimitExceeded;
-      if (client.vhost() == nullptr) reason = condition::kUnauthorizedAccess;
+      // RabbitMQ's Java client would take amqp:unauthorized-access for a failed login.
+      if (client.vhost() == nullptr) reason = condition::kNotAllowed;
       if (routes_of(connection_.loop()).find(vhost) == nullptr) reason = condition::kNotFound;
       return connection_.fail({reason, to_error(*error).description});
     }

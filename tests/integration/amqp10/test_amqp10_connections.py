@@ -157,7 +157,7 @@ def test_limits_a_forced_close_and_a_shutdown(start_node, connect10):
     limited.close()
 
     node.api("PUT", "vhosts/v", {})
-    assert refused(node.amqp10, "app", password="s3cret", vhost="v").why == ("connection", "amqp:unauthorized-access")
+    assert refused(node.amqp10, "app", password="s3cret", vhost="v").why == ("connection", "amqp:not-allowed")
     homeless, last = node.amqp10(vhost="v"), node.amqp10()
     node.api("DELETE", "vhosts/v")
     assert homeless.ended().why == ("connection", "amqp:connection:forced")
