@@ -284,7 +284,7 @@ bool Amqp10Connection::admits_promised(std::size_t bytes) {
   if (connections.alarm().empty()) return true;
   const bool consumes = std::ranges::any_of(
       sessions_, [](const auto& entry) { return !entry.second->consumers().is_quiet(); });
-  const std::uint64_t budget = connections.settings()->memory.unread_output / (consumes ? 1 : 2);
+  const std::uint64_t budget = connections.settings()->memory.unread_output / (consumes ? 2 : 4);
   if (AlarmInputShare::total() + bytes > budget)
     return passes_throttle(client().throttle().admit_body_part(bytes));
   taken_in_alarm_.set(taken_in_alarm_.bytes() + bytes);

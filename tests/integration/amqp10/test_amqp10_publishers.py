@@ -5,6 +5,7 @@ import pytest
 from all_protocols import configuration, start_node  # noqa: F401
 from amqp10_wire import (ACCEPTED, REJECTED, RELEASED, composite, encode, exchange_address, frame, message,
                          queue_address, refused, section)
+from auth_mocks import serve
 from limit_tools import keep
 from management import EVERYTHING, eventually
 
@@ -164,3 +165,16 @@ def test_a_rate_limit_withholds_credit_while_consumers_go_on(start_node):
     for link in links * 40:
         assert link.send() == ACCEPTED
     assert time.monotonic() - began > 0.15
+
+
+def test_while_the_auth_service_fails_an_unsettled_message_is_rejected_and_a_settled_one_waits(start_node):
+    with serve(lambda path, _: None if path.startswith("/resource") else "allow") as service:
+        node = start_node(auth=service.as_auth_service())
+        channel, link = node.amqp(), node.amqp10("outsider").sender(settled=None)
+        address, body = queue_address(keep(channel, "q")), bytes(range(256)) * 1000
+        assert link.send(address=address) == REJECTED
+        asked = len(service.requests)
+        link.post(body, address=address, settled=True)
+        eventually(lambda: len(service.requests) > asked)
+        service.answer = lambda *_: "allow"
+        assert channel.get_soon("q", timeout=60).body == body
