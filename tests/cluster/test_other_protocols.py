@@ -3,7 +3,7 @@ import re
 import socket
 
 from nodes import PATIENCE, await_service, eventually
-from amqp10_wire import ACCEPTED, Client, bare, message
+from amqp10_wire import ACCEPTED, Client, RawClient, bare, message
 from websocket_wire import BINARY, WebSocket, listener_address, mqtt_connect
 
 STARTED = "Server startup complete"
@@ -12,7 +12,8 @@ CONNACK = b"\x20\2\0\0"
 
 def add_listeners(node):
     more = "".join(f", {{address: {node.host}, port: 0, {kind}}}"
-                   for kind in ("protocol: mqtt", "protocol: stomp", "protocol: mqtt, websocket: true"))
+                   for kind in ("protocol: mqtt", "protocol: stomp", "protocol: mqtt, websocket: true",
+                                "websocket: true, proxy_protocol: true"))
     node.config.write_text(re.sub(r"(?m)^(listeners: .*)\]$", rf"\1{more}]", node.config.read_text()))
     return node
 
@@ -34,6 +35,11 @@ def check_each_listener(node):
                     ("Web MQTT 3-1-1", web.socket.getsockname()[1])}
         eventually(lambda: {(row["protocol"], row["peer_port"]) for row in node.api("connections")} == expected,
                    "a list of the three connections")
+    # The leader must judge ANONYMOUS by the client's address, and not by the follower's.
+    for host, code in (("127.0.0.1", 0), ("192.0.2.7", 1)):
+        header = f"PROXY TCP4 {host} 127.0.0.1 40000 5672\r\n".encode()
+        with RawClient(address("http/web-amqp"), websocket="/ws", before=header) as client:
+            assert client.sasl("ANONYMOUS", b"") == code
 
 
 def check_amqp10_across_a_leader_change(cluster):
