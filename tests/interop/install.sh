@@ -16,8 +16,12 @@ install_python() {
 
 install_go() {
   cp -r "$here"/go10/* .
+  if [ -d "$("$go" env GOROOT)/src/log/slog" ]; then
+    "$go" mod edit -go=1.23.0
+    "$go" mod vendor
+    return
+  fi
   "$go" mod vendor
-  ! "$go" list log/slog >/dev/null 2>&1 || return 0
   # Debian 12 has Go 1.19, whose standard library lacks a few helpers that the client uses.
   local sources=vendor/github.com/rabbitmq/rabbitmq-amqp-go-client/pkg/rabbitmqamqp
   sed -i -E 's#"(log/)?(slog|maps|slices)"$#\2 "checks/backport"#' "$sources"/*.go

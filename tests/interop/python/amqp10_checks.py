@@ -1,5 +1,7 @@
-"""Interop checks with RabbitMQ's AMQP 1.0 client for Python. RabbitMQ 4.2 passes them too."""
-import asyncio
+"""Interop checks with RabbitMQ's AMQP 1.0 client for Python. RabbitMQ 4.2 passes them too.
+
+The client's asyncio classes are left out. They make the same calls from several threads, and Proton is not thread-safe.
+"""
 import contextlib
 import functools
 import signal
@@ -8,7 +10,6 @@ from datetime import datetime, timedelta
 import rabbitmq_amqp_python_client as rmq
 from checks import BIG_BODY, HOST, PORT, eventually, run, same, unique
 
-URI = f"amqp://guest:guest@{HOST}:{PORT}/"
 PATIENCE_S = 30
 HOUR = timedelta(hours=1)
 CHECKS = []
@@ -235,19 +236,6 @@ def streams(client):
 def renewed_login(client):
     client.management.refresh_token("guest")
     client.send(address_of(client.queue()))
-
-
-@check
-def with_asyncio(client):
-    async def publish(queue):
-        async with rmq.AsyncEnvironment(URI) as environment, await environment.connection() as connection:
-            publisher = await connection.publisher(address_of(queue))
-            await asyncio.gather(*(publisher.publish(rmq.Message(body=b"a")) for _ in range(30)))
-            same("ready", (await (await connection.management()).queue_info(queue)).message_count, 30)
-
-    queue = client.queue()
-    asyncio.run(publish(queue))
-    client.expect(queue, [b"a"] * 30)
 
 
 if __name__ == "__main__":
