@@ -381,17 +381,21 @@ func streamFilters() {
 
 func requests() {
 	queue := classic()
-	responder := get(connection.NewResponder(ctx, rmq.ResponderOptions{RequestQueue: queue,
+	// The requester drops a reply that arrives before its Publish() has returned.
+	published := make(chan bool, 1)
+	var responder rmq.Responder
+	responder = get(connection.NewResponder(ctx, rmq.ResponderOptions{RequestQueue: queue,
 		Handler: func(_ context.Context, request *amqp.Message) (*amqp.Message, error) {
-			return rmq.NewMessage(bytes.ToUpper(request.GetData())), nil
+			<-published
+			// Anywhere else, this drain would race with the credit that the responder grants itself.
+			responder.Pause()
+			return rmq.NewMessage(bytes.ToUpper(request.GetData())), responder.Unpause()
 		}}))
 	for _, direct := range []bool{false, true} {
 		requester := get(connection.NewRequester(ctx, &rmq.RequesterOptions{RequestQueueName: queue, DirectReplyTo: direct}))
 		same("direct", strings.Contains(get(requester.GetReplyQueue()), "amq.rabbitmq.reply-to"), direct)
-		responder.Pause()
 		reply := get(requester.Publish(ctx, requester.Message([]byte("a"))))
-		awaitReady(queue, 1)
-		must(responder.Unpause())
+		published <- true
 		same("reply", string(next(reply).GetData()), "A")
 		must(requester.Close(ctx))
 	}
