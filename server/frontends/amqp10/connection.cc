@@ -313,6 +313,7 @@ void Amqp10Connection::on_tick() {
 void Amqp10Connection::on_close(const wire::Value& performative) {
   wire::Close close;
   if (!decode(performative, &close)) return;
+  is_close_orderly_ = !close.error;
   if (close.error) {
     log_event(fmt::format("the client closes with {}: {}",
                           close.error->condition.substr(0, UINT8_MAX),
@@ -370,7 +371,8 @@ void Amqp10Connection::release_messages(LoopSet* loops) {
   loop().cancel_timer(heartbeat_timer_);
   // What one session requeues must not be delivered to the next one.
   for (const auto& [channel, session] : sessions_) session->cancel_consumers(loops);
-  for (const auto& [channel, session] : sessions_) session->return_messages(loops);
+  for (const auto& [channel, session] : sessions_)
+    session->return_messages(loops, is_close_orderly_);
 }
 
 // Idle timeouts. SocketConnection watches the client. The broker's empty frames follow the client's

@@ -137,6 +137,7 @@ class Amqp10Connection final : public SocketConnection {
   bool is_credit_due_ = false;
   bool withholds_credit_ = false;
   bool is_flushing_ = false;
+  bool is_close_orderly_ = false;
   bool has_dropped_frame_ = false;
 };
 

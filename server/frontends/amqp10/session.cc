@@ -233,8 +233,10 @@ std::uint64_t Session::unconfirmed() const {
 // Ending.
 
 void Session::on_end(const wire::Value& performative) {
-  if (wire::End request; !connection_.decode(performative, &request)) return;
-  is_active() ? end(std::nullopt) : connection_.remove_session(channel_);
+  wire::End request;
+  if (!connection_.decode(performative, &request)) return;
+  is_active() ? end(std::nullopt, /*is_orderly=*/!request.error)
+              : connection_.remove_session(channel_);
 }
 
 void Session::fail(Error error) {
@@ -246,10 +248,10 @@ void Session::fail(Error error) {
   connection_.defer([this, reason = std::move(error)] { end(reason); });
 }
 
-void Session::end(const MaybeError& error) {
+void Session::end(const MaybeError& error, bool is_orderly) {
   Connection::LoopSet loops;
   cancel_consumers(&loops);
-  return_messages(&loops);
+  return_messages(&loops, is_orderly);
   if (outcomes_are_stalled(connection_.loop())) loops.clear();
   const auto finish = [this, error] {
     write(wire::End{connection_.to_wire(error)});
@@ -279,11 +281,11 @@ void Session::cancel_consumers(Connection::LoopSet* loops) {
   consumers_.cancel_all(loops);
 }
 
-void Session::return_messages(Connection::LoopSet* loops) {
+void Session::return_messages(Connection::LoopSet* loops, bool is_orderly) {
   if (publisher_) publisher_->incoming().pass_on_counts();
   if (state_ >= State::kReturned) return;
   state_ = State::kReturned;
-  consumers_.return_all(loops);
+  consumers_.return_all(loops, /*blameless=*/is_orderly);
   connection_.note_channel(ChannelId(channel_), /*opened=*/false);
 }
 

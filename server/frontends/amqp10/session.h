@@ -64,7 +64,8 @@ class Session {
   std::uint64_t unconfirmed() const;
   // The two steps of Connection::release_messages(). A second call does nothing.
   void cancel_consumers(Connection::LoopSet* loops);
-  void return_messages(Connection::LoopSet* loops);
+  // `is_orderly`: the client has asked to leave, without an error. No delivery has failed then.
+  void return_messages(Connection::LoopSet* loops, bool is_orderly);
   bool is_quiet() const;
   void leave_loop();
   ChannelState report();
@@ -82,7 +83,7 @@ class Session {
   // Null: there is none, and the session fails.
   Link* require_link(std::uint32_t handle);
   // Without an error, this answers the client's end.
-  void end(const MaybeError& error);
+  void end(const MaybeError& error, bool is_orderly = false);
   void release_links(std::uint32_t from_handle, const std::function<void()>& done);
 
   Amqp10Connection& connection_;

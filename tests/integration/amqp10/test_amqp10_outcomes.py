@@ -60,6 +60,18 @@ def test_a_lost_connection_is_a_failed_delivery_and_a_detach_is_not(connect10, d
     assert connect10().receiver(address, 1).receive().message.delivery_count == 1
 
 
+@pytest.mark.parametrize("farewell", ["end", "close"])
+def test_a_farewell_is_a_failed_delivery_only_with_an_error(connect10, declare, farewell):
+    client, address = connect10(), declare({"x-queue-type": "quorum", "x-delivery-limit": 1})
+    client.sender(address).send(b"prefetched")
+    for error in (None, None, composite("error", condition="app:crashed"), None):
+        raw = connect10.raw().connect()
+        raw.attach_receiver(address)
+        raw.flow(handle=0, delivery_count=0, link_credit=1).expect("transfer")
+        raw.send(farewell, error=error).expect(farewell)
+    assert client.receiver(address, 1).receive().message.delivery_count == 1
+
+
 def test_a_range_covers_several_links_and_each_has_its_default_outcome(channel, connect10, declare, dead):
     client, raw = connect10(), connect10.raw().connect()
     addresses, ids = [declare() for _ in range(3)], []
