@@ -23,13 +23,13 @@ MessageHeader message_header_of(const BasicProperties& properties) {
 }
 
 void write_header_section(const MessageHeader& header, const DeliveryFacts& facts,
-                          std::string& out) {
+                          bool is_dead_letter, std::string& out) {
   Writer writer(out);
   const auto fields = writer.begin_fields(Descriptor::kHeader);
   writer.boolean(header.durable);
   header.priority ? writer.uint8(*header.priority) : writer.null();
   header.ttl_ms ? writer.uint32(*header.ttl_ms) : writer.null();
-  writer.boolean(facts.first_acquirer).uint32(facts.delivery_count).end(fields);
+  writer.boolean(facts.first_acquirer && !is_dead_letter).uint32(facts.delivery_count).end(fields);
 }
 
 // Any client can claim this type. Other sections in its body would let it forge a user-id.
@@ -67,7 +67,8 @@ EncodedMessage OutgoingMessage::encode(const StoredForm& stored, const DeliveryF
   reset();
   const BasicProperties properties = decode_properties(stored.properties);
   const Trailer trailer = Trailer::parse(stored.trailer, stored.body.size()).value_or(Trailer());
-  write_header_section(message_header_of(properties), facts, out_);
+  const bool is_dead_letter = properties.header_table().find("x-death").has_value();
+  write_header_section(message_header_of(properties), facts, is_dead_letter, out_);
   if (trailer.kind == TrailerKind::kAnnotationsOnly) {
     const bool is_encoded = has_encoded_body(properties, stored.body);
     write_annotations(properties, trailer, facts,
@@ -78,7 +79,8 @@ EncodedMessage OutgoingMessage::encode(const StoredForm& stored, const DeliveryF
     return {out_, stored.body, {}};
   }
   write_annotations(properties, trailer, facts, /*with_type=*/false);
-  if (!write_changed_properties(properties, trailer.properties_section))
+  const bool keeps_expiry = !is_dead_letter || !facts.client_drops_expired;
+  if (!write_changed_properties(properties, trailer.properties_section, keeps_expiry))
     out_.append(trailer.properties_section);
   out_.append(trailer.application_section);
   if (trailer.kind == TrailerKind::kPrefixedBody)
@@ -195,7 +197,7 @@ void OutgoingMessage::write_stored_annotations(Writer& writer, const Trailer& tr
 }
 
 bool OutgoingMessage::write_changed_properties(const BasicProperties& properties,
-                                               std::string_view section) {
+                                               std::string_view section, bool keeps_expiry) {
   Items rest = Value::of(section).inner().items();
   if (rest.size() < 2 && !properties.reply_to && !properties.correlation_id) return false;
   const Value message_id = rest.next();
@@ -208,7 +210,7 @@ bool OutgoingMessage::write_changed_properties(const BasicProperties& properties
   const bool keeps_reply_to = reply_to_property_of(reply_to, &scratch_) == properties.reply_to;
   const bool keeps_correlation =
       id_property_of(correlation_id, &scratch_) == properties.correlation_id;
-  if (keeps_user && keeps_reply_to && keeps_correlation) return false;
+  if (keeps_user && keeps_reply_to && keeps_correlation && keeps_expiry) return false;
 
   Writer writer(out_);
   const auto fields = writer.begin_fields(Descriptor::kProperties);
@@ -223,6 +225,10 @@ bool OutgoingMessage::write_changed_properties(const BasicProperties& properties
   } else {
     write_id(writer, properties.correlation_id);
   }
+  const Value content_type = rest.next();
+  const Value content_encoding = rest.next();
+  const Value expiry = rest.next();
+  writer.value(content_type).value(content_encoding).value(keeps_expiry ? expiry : Value());
   for (const Value& field : rest) writer.value(field);
   writer.end(fields);
   return true;

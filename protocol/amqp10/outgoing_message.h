@@ -20,6 +20,8 @@ struct DeliveryFacts {
   std::uint32_t delivery_count = 0;
   // An MQTT response topic becomes an address of this exchange.
   std::string_view mqtt_exchange = "amq.topic";
+  // The client discards a message after its absolute-expiry-time, without showing it to anybody.
+  bool client_drops_expired = false;
 };
 
 // The bytes of a message, in this order.
@@ -35,9 +37,10 @@ struct EncodedMessage {
 // for each thread.
 //
 // The bare message and the footer of a 1.0 publisher stay as they were. Headers that the broker has
-// added or changed become message annotations. There are two exceptions: a gather replaces
-// reply-to and its answer's correlation-id, and a user who moves another user's message removes
-// user-id.
+// added or changed become message annotations. There are three exceptions:
+// - A gather replaces reply-to, and its answer's correlation-id.
+// - A user who moves another user's message removes user-id.
+// - With `client_drops_expired`, a dead letter loses absolute-expiry-time, as it has lost its ttl.
 class OutgoingMessage {
  public:
   EncodedMessage encode(const StoredForm& stored, const DeliveryFacts& facts);
@@ -61,7 +64,8 @@ class OutgoingMessage {
   void write_stored_annotations(Writer& writer, const Trailer& trailer);
   void skip_headers_of_bare_message(const Trailer& trailer);
   // Writes nothing and returns false if the stored section is still right.
-  bool write_changed_properties(const BasicProperties& properties, std::string_view section);
+  bool write_changed_properties(const BasicProperties& properties, std::string_view section,
+                                bool keeps_expiry = true);
   void write_converted_properties(const BasicProperties& properties,
                                   std::string_view mqtt_exchange);
   void write_application_properties(FieldTable table);

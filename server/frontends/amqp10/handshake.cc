@@ -122,6 +122,8 @@ void Handshake::on_open(const wire::Open& open) {
   const RuntimeSettings& settings = connection_.settings();
   agreement_.container_id = open.container_id;
   agreement_.client_properties = wire::to_field_table(open.properties);
+  agreement_.is_qpid_jms =
+      protocol::FieldTable(agreement_.client_properties).string_or("product") == "QpidJMS";
   agreement_.incoming_frame_max = request_frame_max(settings.limits);
   agreement_.outgoing_frame_max = open.max_frame_size;
   agreement_.channel_max =

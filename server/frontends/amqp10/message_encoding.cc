@@ -17,7 +17,8 @@ std::optional<MessagePieces> encode_for(OutgoingLink& link, const queue::Message
                       .routing_key = message.routing_key(),
                       .first_acquirer = !redelivered,
                       .delivery_count = failures,
-                      .mqtt_exchange = link.connection().settings().mqtt.exchange});
+                      .mqtt_exchange = link.connection().settings().mqtt.exchange,
+                      .client_drops_expired = link.connection().agreement().is_qpid_jms});
   const std::uint64_t limit = link.max_message_size();
   if (limit == 0 || encoded.size() <= limit)
     return MessagePieces{encoded.before, encoded.payload, encoded.after};

@@ -48,6 +48,16 @@ def test_only_failures_count_and_annotations_add_up(connect10, declare, dead, ki
         assert [letter.annotations[key] for key in ("x-own", "x-a", "x-b")] == [0, "one", [2]]
         assert letter.annotations["x-last-death-reason"] == ("delivery_limit" if "failed" in last else "rejected")
         assert bare(letter.raw) == bare(seen[0].raw)
+        assert not letter.message.first_acquirer
+
+
+@pytest.mark.parametrize(("product", "expiry"), [("QpidJMS", 0), ("other", 7)])
+def test_only_dead_letters_for_jms_lose_their_expiry_time(connect10, declare, dead, product, expiry):
+    client, address = connect10(properties={"product": product}), declare()
+    client.sender(address).send(b"m", content_encoding="gzip", expiry_time=7, creation_time=5)
+    assert client.receiver(address, 1).receive().reject().message.expiry_time == 7
+    letter = client.receiver(queue_address(dead), 1).receive().message
+    assert (letter.content_encoding, letter.expiry_time, letter.creation_time) == ("gzip", expiry, 5)
 
 
 def test_a_lost_connection_is_a_failed_delivery_and_a_detach_is_not(connect10, declare):
