@@ -41,7 +41,7 @@ void ClientContext::set_identity(const Identity& identity) {
 }
 
 void ClientContext::open_vhost(const std::string& vhost, std::string client_name,
-                               Callback<ErrorResult> then) {
+                               Callback<ErrorResult> then, std::string sole_id) {
   Loop& loop = connection_.loop();
   const auto view = routes_of(loop).find(vhost);
   if (view == nullptr)
@@ -61,7 +61,8 @@ void ClientContext::open_vhost(const std::string& vhost, std::string client_name
                             .vhost = vhost,
                             .client_name = client_name_,
                             .inner = connection_.kind() != ConnectionKind::kClient,
-                            .listed = connection_.kind() != ConnectionKind::kRequest};
+                            .listed = connection_.kind() != ConnectionKind::kRequest,
+                            .sole_id = std::move(sole_id)};
   ask_control<Connections::Answer>(
       connection_,
       [info](Control& control, const Reply<Connections::Answer>& reply) {

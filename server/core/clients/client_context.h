@@ -93,7 +93,9 @@ class ClientContext {
   const std::string& client_id() const { return client_id_; }
   void set_client_id(std::string id) { client_id_ = std::move(id); }
   // Checks the user's access and the connection limits. On success, the connection is open.
-  void open_vhost(const std::string& vhost, std::string client_name, Callback<ErrorResult> then);
+  // For `sole_id`, see ConnectionInfo.
+  void open_vhost(const std::string& vhost, std::string client_name, Callback<ErrorResult> then,
+                  std::string sole_id = {});
   // Finds the vhost on this loop, for a client that has been admitted to it before. False: it has
   // been deleted.
   bool find_vhost(const std::string& vhost);

@@ -33,6 +33,12 @@ Connections::Answer Connections::open(const ConnectionInfo& info) {
     return refuse("access to vhost '" + info.vhost + "' refused for user '" + info.user +
                   "': connection limit (" + std::to_string(vhost_max) + ") is reached");
   }
+  if (sole_ids_.contains({info.vhost, info.sole_id})) {
+    return {make_error(protocol::ReplyCode::kResourceLocked,
+                       "client ID '" + info.sole_id + "' is already connected to vhost '" +
+                           info.vhost + "'; give each connection its own ID"),
+            nullptr};
+  }
   const config::UserDefinition* user = users_.get({info.user});
   const std::int64_t user_max = user == nullptr ? -1 : user->limits.max_connections;
   UserCounts& of_user = user_counts_[info.user];
@@ -40,6 +46,7 @@ Connections::Answer Connections::open(const ConnectionInfo& info) {
     return refuse("connection refused for user '" + info.user + "': user connection limit (" +
                   std::to_string(user_max) + ") is reached");
   }
+  if (!info.sole_id.empty()) sole_ids_.emplace(info.vhost, info.sole_id);
   ++of_user.connections;
   ++vhost_counts_[info.vhost];
   by_name_.emplace(info.name, info.id);
@@ -53,6 +60,7 @@ std::optional<Connections::Connection> Connections::take(ConnectionId id) {
   if (!taken) return std::nullopt;
   const ConnectionInfo& info = taken.mapped().info;
   by_name_.erase({info.name, id});
+  sole_ids_.erase({info.vhost, info.sole_id});
   if (info.inner) {
     --inner_;
   } else {

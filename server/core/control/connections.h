@@ -38,7 +38,8 @@ class Connections {
 
   // `connection_max`: of the whole broker; 0: no limit.
   void set_limits(std::uint32_t connection_max, config::Keyed<config::UserDefinition> users);
-  // Counts the connection against the limits, or refuses it.
+  // Counts the connection against the limits, or refuses it. A sole_id that is in use gives
+  // kResourceLocked.
   Answer open(const ConnectionInfo& info);
   // Empty, or null: it is not open.
   std::optional<Connection> take(ConnectionId id);
@@ -61,6 +62,7 @@ class Connections {
   const Vhosts& vhosts_;
   std::unordered_map<ConnectionId, Connection> connections_;
   ByName by_name_;
+  std::set<std::pair<std::string, std::string>> sole_ids_;  // vhost and ConnectionInfo::sole_id
   std::unordered_map<std::string, UserCounts> user_counts_;
   config::Keyed<config::UserDefinition> users_;
   std::uint32_t connection_max_ = 0;

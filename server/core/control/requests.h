@@ -99,9 +99,10 @@ struct ConnectionInfo {
   std::string name;        // "peer -> own" addresses
   std::string user;
   std::string vhost;
-  std::string client_name;  // connection_name of the client properties
-  bool inner = false;       // the broker's own, which no limit concerns
-  bool listed = true;       // false: it serves one request of the management API
+  std::string client_name;   // connection_name of the client properties
+  bool inner = false;        // the broker's own, which no limit concerns
+  bool listed = true;        // false: it serves one request of the management API
+  std::string sole_id = {};  // if not empty, no other connection of the vhost may have it
 };
 
 }  // namespace leveret::server

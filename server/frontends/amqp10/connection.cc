@@ -210,7 +210,7 @@ std::optional<wire::Error> Amqp10Connection::to_wire(const MaybeError& error) co
     if (next == 0 || size + next > room) break;
     size += next;
   }
-  return wire::Error{error->condition, text.substr(0, size)};
+  return wire::Error{error->condition, text.substr(0, size), wire::Value::of(error->info)};
 }
 
 void Amqp10Connection::write_outcomes() {

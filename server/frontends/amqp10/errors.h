@@ -16,11 +16,11 @@ namespace condition = protocol::amqp10::condition;
 struct Error {
   std::string_view condition;  // a constant
   std::string description;
+  std::string info = {};  // a small encoded map, or empty
 };
 using MaybeError = std::optional<Error>;
 
-// Translates an error of the client layer. The description lacks the prefix, such as "NOT_FOUND -
-// ".
+// Translates an error of the client layer. The description lacks the name of the reply code.
 Error to_error(const protocol::AmqpError& error);
 Error no_transactions_error();
 

@@ -1,6 +1,7 @@
 #include "server/frontends/amqp10/handshake.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "protocol/amqp10/field_values.h"
 #include "protocol/limits.h"
@@ -15,6 +16,22 @@ namespace {
 
 constexpr std::uint32_t kFrameMaxBeforeOpen = 8192;
 constexpr std::uint32_t kIdleTimeoutMinMs = 1000;
+constexpr std::string_view kSoleConnection = "sole-connection-for-container";
+
+// The default policy, 0, refuses the second connection. The broker offers no other.
+bool asks_for_sole_connection(const wire::Open& open) {
+  const auto policy = open.properties.find("sole-connection-enforcement-policy");
+  return open.desired_capabilities.contains(kSoleConnection) && (!policy || policy->integer() == 0);
+}
+
+// Qpid JMS turns exactly this form into an InvalidClientIDException.
+Error container_in_use_error(const protocol::AmqpError& cause) {
+  Error error{condition::kInvalidField, to_error(cause).description};
+  wire::Writer writer(error.info);
+  const auto map = writer.begin_map();
+  writer.symbol("invalid-field").symbol("container-id").end(map);
+  return error;
+}
 
 // RabbitMQ's clients refuse another product, and choose their features by the version.
 std::string broker_properties(std::string_view node, std::string_view cluster, bool refuses) {
@@ -121,6 +138,7 @@ void Handshake::on_open(const wire::Open& open) {
   }
   const RuntimeSettings& settings = connection_.settings();
   agreement_.container_id = open.container_id;
+  agreement_.is_sole_connection = asks_for_sole_connection(open);
   agreement_.client_properties = wire::to_field_table(open.properties);
   agreement_.is_qpid_jms =
       protocol::FieldTable(agreement_.client_properties).string_or("product") == "QpidJMS";
@@ -148,6 +166,8 @@ void Handshake::on_open(const wire::Open& open) {
 void Handshake::open_vhost(const std::string& vhost) {
   ClientContext& client = connection_.client();
   const auto opened = [this, &client, vhost](const ErrorResult& error) {
+    if (error && error->code == protocol::ReplyCode::kResourceLocked)
+      return connection_.fail(container_in_use_error(*error));
     if (error) {
       // Only the connection limits are checked after the vhost was entered.
       std::string_view reason = condition::kResourceLimitExceeded;
@@ -163,7 +183,8 @@ void Handshake::open_vhost(const std::string& vhost) {
                                       agreement_.container_id.substr(0, UINT8_MAX)));
   };
   const protocol::FieldTable properties(agreement_.client_properties);
-  client.open_vhost(vhost, std::string(client_name_in(properties)), opened);
+  client.open_vhost(vhost, std::string(client_name_in(properties)), opened,
+                    agreement_.is_sole_connection ? agreement_.container_id : "");
 }
 
 void Handshake::send_open() {
@@ -175,8 +196,10 @@ void Handshake::send_open() {
   const std::string_view cluster = fitting(connection_.settings().cluster_name);
   const std::string properties = broker_properties(fitting(connection_.settings().node_name),
                                                    cluster, /*refuses=*/!connection_.is_open());
+  std::vector<std::string_view> offered{"LINK_PAIR_V1_0", "ANONYMOUS-RELAY", "SHARED-SUBS"};
+  if (agreement_.is_sole_connection) offered.push_back(kSoleConnection);
   std::string capabilities;
-  wire::Writer(capabilities).symbols({"LINK_PAIR_V1_0", "ANONYMOUS-RELAY", "SHARED-SUBS"});
+  wire::Writer(capabilities).symbols(offered);
   connection_.write(0, wire::Open{.container_id = cluster,
                                   .max_frame_size = agreement_.incoming_frame_max,
                                   .channel_max = agreement_.channel_max,

@@ -20,6 +20,7 @@ struct Agreement {
   std::uint32_t outgoing_frame_max = wire::kMinMaxFrameSize;
   std::uint16_t channel_max = 0;
   bool is_qpid_jms = false;
+  bool is_sole_connection = false;  // of its container_id, as JMS requires for a client ID
   // As each side has announced it. 0: none.
   std::uint32_t client_idle_timeout_ms = 0;
   std::uint32_t broker_idle_timeout_ms = 0;

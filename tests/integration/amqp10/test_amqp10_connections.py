@@ -204,3 +204,13 @@ def test_an_idle_connection_with_two_links_takes_at_most_16_kb(start_node, conne
     for client in clients:
         client.close()
     assert each <= 16_000
+
+
+def test_a_container_that_asks_for_it_has_only_one_connection(connect10, name):
+    sole = {"container": name(), "capabilities": ["sole-connection-for-container"]}
+    first = connect10(**sole)
+    connect10(container=sole["container"]).close()
+    for _ in range(2):
+        assert refused(connect10, **sole).why == ("connection", "amqp:invalid-field")
+    first.close()
+    assert sole["capabilities"][0] in connect10(**sole).proton.remote_offered_capabilities

@@ -3,6 +3,7 @@
 import jakarta.jms.Connection;
 import jakarta.jms.DeliveryMode;
 import jakarta.jms.Destination;
+import jakarta.jms.InvalidClientIDException;
 import jakarta.jms.InvalidDestinationException;
 import jakarta.jms.JMSException;
 import jakarta.jms.Message;
@@ -139,6 +140,7 @@ public class JmsChecks {
     String client = unique("client");
     try (Connection first = connect(client)) {
       first.createSession().createDurableConsumer(topic, "sub", "letter <> 'b'", false);
+      same("second connection", refused(client, () -> connect(client)).getClass(), InvalidClientIDException.class);
     }
     send(session, topic, "abc");
     try (Connection second = connect(client)) {
