@@ -13,6 +13,11 @@ bool outcomes_are_stalled(const Loop& loop) {
   return store_is_full(loop);
 }
 
+bool disk_can_spare(const Loop& loop, std::uint64_t bytes) {
+  // Paging and streams write a message a second time.
+  return journal_of(loop).commit_point().has_room(2 * bytes);
+}
+
 void explain_refusal(Loop& loop, const std::optional<QueueId>& queue,
                      const std::function<void(Loop&, const PublishRefusal&)>& then) {
   // After such a failure, loops exchange nothing but outcomes.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
@@ -14,6 +15,8 @@ namespace leveret::server {
 bool may_store_trailers(const Loop& loop);
 // The journal has no space, so outcomes come only when somebody frees some.
 bool outcomes_are_stalled(const Loop& loop);
+// Whether the disk can take messages of this total size and still record settlements.
+bool disk_can_spare(const Loop& loop, std::uint64_t bytes);
 
 struct PublishRefusal {
   bool is_store_failure = false;  // otherwise a queue is at its length limit

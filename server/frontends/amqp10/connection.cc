@@ -279,13 +279,17 @@ bool Amqp10Connection::may_grant_credit() {
 
 // The settlements that would end an alarm may stand behind messages that were already on their way.
 // So those are taken, within a budget of the process, half of which is kept for consumers.
-bool Amqp10Connection::admits_promised(std::size_t bytes) {
+bool Amqp10Connection::admits_promised(std::size_t bytes, bool begins_message) {
   const LoopConnections& connections = connections_of(loop());
   if (connections.alarm().empty()) return true;
+  const std::uint64_t total = AlarmInputShare::total() + bytes;
+  // A full journal would stop the consumers of all connections.
+  const bool fits_disk = disk_can_spare(loop(), total);
+  if (!fits_disk && begins_message) return admits_unpromised();
   const bool consumes = std::ranges::any_of(
       sessions_, [](const auto& entry) { return !entry.second->consumers().is_quiet(); });
   const std::uint64_t budget = connections.settings()->memory.unread_output / (consumes ? 2 : 4);
-  if (AlarmInputShare::total() + bytes > budget)
+  if (!fits_disk || total > budget)
     return passes_throttle(client().throttle().admit_body_part(bytes));
   taken_in_alarm_.set(taken_in_alarm_.bytes() + bytes);
   return true;

@@ -91,7 +91,7 @@ class Amqp10Connection final : public SocketConnection {
   // Whether alarms and rate limits allow more credit.
   bool may_grant_credit();
   // For a frame of a message that has credit, and for a message without. False: it has to wait.
-  bool admits_promised(std::size_t bytes);
+  bool admits_promised(std::size_t bytes, bool begins_message);
   bool admits_unpromised() { return passes_throttle(client().throttle().admit_message()); }
   std::uint64_t incomplete_bytes() const override { return incomplete_bytes_; }
   void set_incomplete_bytes(std::uint64_t bytes) { incomplete_bytes_ = bytes; }

@@ -76,13 +76,15 @@ void IncomingLink::take_flow(const wire::Flow& flow) {
 
 bool IncomingLink::admits(const wire::Transfer& transfer, std::size_t bytes) {
   if (!client().throttle().watches() || !is_attached()) return true;
-  if (!publishes_) return !transfer.more || connection().admits_promised(bytes);
-  if (is_within_delivery_ || credit_ > 0) return connection().admits_promised(bytes);
+  if (!publishes_)
+    return !transfer.more || connection().admits_promised(bytes, /*begins_message=*/false);
+  if (is_within_delivery_ || credit_ > 0)
+    return connection().admits_promised(bytes, !is_within_delivery_);
   // begin_delivery() refuses it.
   if (lowering_ == Lowering::kNever) return true;
   if (lowering_ == Lowering::kIgnored || connections_of(connection().loop()).alarm().empty())
     return connection().admits_unpromised();
-  return connection().admits_promised(bytes);
+  return connection().admits_promised(bytes, /*begins_message=*/true);
 }
 
 // Transfers.

@@ -4,8 +4,10 @@ import os
 import shutil
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from amqp10_wire import message, queue_address
 from daemon import CONFIG, Daemon
 from limit_tools import FULL, expect_blocked, limited, queue_of
 from management import Api, eventually
@@ -222,3 +224,24 @@ def test_dead_letters_wait_for_space_and_consumers_do_not(small_disk, connect, d
     filler.unlink()
     channel.consume(dead, no_ack=True)
     assert [int(it.body) for it in channel.deliveries(count)] == list(range(count))
+
+
+@ROOT_ONLY
+def test_amqp10_messages_that_had_credit_do_not_fill_the_disk(small_disk, connect, connect10):
+    channel, raw = connect(small_disk.address).channel(), connect10.raw(small_disk.address).connect()
+    queue, payload = queue_of(channel, durable=True), message(bytes(120_000), durable=True)
+    raw.attach_sender(queue_address(queue))
+    credit = raw.expect("flow").link_credit
+    filler = fill_up(small_disk, 12)
+    assert raw.expect("flow").link_credit == 0
+    with ThreadPoolExecutor(1) as pool:
+        sending = pool.submit(lambda: [raw.transfer(payload) for _ in range(credit)])
+        try:
+            eventually(lambda: channel.ready(queue) > 0)
+            time.sleep(0.3)
+            assert channel.ready(queue) * len(payload) < 12 * MIB
+            assert channel.get(queue).body == bytes(120_000)
+        finally:
+            filler.unlink()
+        sending.result()
+    channel.await_ready(queue, credit - 1)
