@@ -84,6 +84,13 @@ WireError parse_properties(std::string_view bytes, BasicProperties* out) {
   return in.finish();
 }
 
+bool has_reply_to(std::string_view bytes) {
+  constexpr std::size_t kPosition = 6;
+  static_assert(std::get<kPosition>(kMembers) == &BasicProperties::reply_to);
+  return bytes.size() >= sizeof kFirstFlag &&
+         (load_u16(bytes.data()) & (kFirstFlag >> kPosition)) != 0;
+}
+
 std::string encode_properties(const BasicProperties& properties) {
   std::string out;
   encode_properties(properties, out);

@@ -66,6 +66,9 @@ inline BasicProperties decode_properties(std::string_view bytes) {
   return properties;
 }
 
+// Reads only the flags.
+bool has_reply_to(std::string_view bytes);
+
 // Flags and list for these properties; for messages that the broker changes or makes itself.
 std::string encode_properties(const BasicProperties& properties);
 // The same, but it replaces the content of `out`, to which no property may point.

@@ -18,6 +18,17 @@ bool disk_can_spare(const Loop& loop, std::uint64_t bytes) {
   return journal_of(loop).commit_point().has_room(2 * bytes);
 }
 
+void after_confirms(Loop& loop, const QueueId& queue, const Task& then) {
+  const auto wait = [from = loop.index(), then](Loop& home) {
+    if (!journal_of(home).has_pending_confirms()) return home.tell(from, then);
+    store_of(home).when_durable([&home, from, then](bool durable) {
+      if (durable) home.send(from, then);
+    });
+  };
+  // Not at once: a queue delivers a new message before its confirm is registered.
+  loop.send(queue.loop, Task(wait));
+}
+
 void explain_refusal(Loop& loop, const std::optional<QueueId>& queue,
                      const std::function<void(Loop&, const PublishRefusal&)>& then) {
   // After such a failure, loops exchange nothing but outcomes.

@@ -17,6 +17,9 @@ bool may_store_trailers(const Loop& loop);
 bool outcomes_are_stalled(const Loop& loop);
 // Whether the disk can take messages of this total size and still record settlements.
 bool disk_can_spare(const Loop& loop, std::uint64_t bytes);
+// Runs `then` later, when the messages that are now in the queue have been confirmed. It never runs
+// if the store fails.
+void after_confirms(Loop& loop, const QueueId& queue, const Task& then);
 
 struct PublishRefusal {
   bool is_store_failure = false;  // otherwise a queue is at its length limit

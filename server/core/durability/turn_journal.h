@@ -37,6 +37,7 @@ class TurnJournal {
   // Sends the mail when all that was said to the store so far is durable; `accepted` becomes false
   // if it never will be.
   void send_when_durable(PublishedMail mail);
+  bool has_pending_confirms() const { return !confirms_.empty() || !confirms_of_turn_.empty(); }
   // How many such mails this turn has brought.
   std::size_t confirms_of_turn() const { return confirms_of_turn_.size(); }
   // From the first of a turn's calls of send_when_durable() to the sending, for each of them.

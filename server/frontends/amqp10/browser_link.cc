@@ -105,9 +105,7 @@ class BrowserLink final : public OutgoingLink {
     send_flow();
   }
 
-  bool has_room() const {
-    return !connection().is_output_full() && session().output().window() > 0;
-  }
+  bool has_room() const { return !connection().is_output_full() && session().output().has_room(); }
 
   bool is_selected(const queue::Entry& entry, std::uint64_t* work) {
     if (entry.expires_at <= connection().loop().now()) return false;

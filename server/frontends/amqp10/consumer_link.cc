@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/amqp10/field_values.h"
+#include "protocol/properties.h"
 #include "protocol/utf8.h"
 #include "server/core/clients/store_state.h"
 #include "server/frontends/amqp10/link_kinds.h"
@@ -51,12 +52,12 @@ struct ConsumerLink::Subscriber final : ClientConsumer {
     Amqp10Connection& connection = link->connection();
     if (delivery.appended) connection.note_reliance();
     link->deliver(delivery.message, {0, queue, delivery.seq, key}, delivery.redelivered,
-                  delivery.delivery_count);
+                  delivery.delivery_count, delivery.appended);
     return connection.after_delivery(queue, delivery.consumer);
   }
   bool take(const DeliverMail& mail) override {
     link->deliver(mail.message, {0, queue, mail.seq, key, mail.store_key}, mail.redelivered,
-                  mail.delivery_count);
+                  mail.delivery_count, mail.store_key != 0);
     return true;
   }
   void on_supply(const SupplyMail& mail) override { link->on_supply(mail); }
@@ -178,7 +179,7 @@ void ConsumerLink::on_supply(const SupplyMail& supply) {
 // Deliveries.
 
 void ConsumerLink::deliver(const queue::MessageRef& message, const ClientConsumers::Entry& entry,
-                           bool redelivered, std::uint32_t failures) {
+                           bool redelivered, std::uint32_t failures, bool is_stored) {
   ++taken_;
   if (!is_attached()) return decline(entry);
   const auto pieces = encode_for(*this, *message, redelivered, failures);
@@ -187,7 +188,22 @@ void ConsumerLink::deliver(const queue::MessageRef& message, const ClientConsume
   const std::uint64_t tag = consumers.record(entry, sends_settled_, redelivered);
   if (sends_settled_ && !no_ack_)
     consumers.settle_unsent(SettleMail::Kind::kAck, queue_, entry.seq);
-  send({*pieces, &message, tag, sends_settled_});
+  // RabbitMQ's Go client drops a reply that arrives before the confirm of its request.
+  const bool is_held =
+      is_stored && !sends_settled_ && protocol::has_reply_to(message->properties());
+  send({*pieces, &message, tag, sends_settled_, is_held});
+  if (is_held) release_after_confirm(tag);
+}
+
+void ConsumerLink::release_after_confirm(std::uint64_t tag) {
+  after_confirms(
+      connection().loop(), queue_, [to = session().consumers().address(), tag](Loop& loop) {
+        const auto* connection = connections_of(loop).find_as<Amqp10Connection>(to.connection);
+        Session* session = connection == nullptr ? nullptr : connection->find_session(to);
+        if (session == nullptr) return;
+        session->write_outcomes();
+        session->output().release(tag);
+      });
 }
 
 void ConsumerLink::decline(const ClientConsumers::Entry& entry) {

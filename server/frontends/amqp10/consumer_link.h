@@ -42,8 +42,9 @@ class ConsumerLink final : public OutgoingLink {
   void on_supply(const SupplyMail& supply);
   // A queue may be in the middle of a command in these two functions.
   void deliver(const queue::MessageRef& message, const ClientConsumers::Entry& entry,
-               bool redelivered, std::uint32_t failures);
+               bool redelivered, std::uint32_t failures, bool is_stored);
   void decline(const ClientConsumers::Entry& entry);
+  void release_after_confirm(std::uint64_t tag);
   void return_declined();
   void on_session_ending() override { return_declined(); }
   void release(Ending ending, const std::function<void()>& done) override;

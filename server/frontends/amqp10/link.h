@@ -189,6 +189,8 @@ struct OutgoingDelivery {
   // From ClientConsumers::record(), just before. 0: the delivery is not recorded there.
   std::uint64_t tag = 0;
   bool settled = true;
+  // It waits for SessionOutput::release(), and later deliveries of the session wait behind it.
+  bool is_held = false;
 };
 
 // A link on which the broker sends. It follows the client's credit. Its delivery-count starts at 0.
@@ -214,7 +216,7 @@ class OutgoingLink : public Link {
 
   // The queue or the AccessMonitor has cancelled consumer().
   virtual void on_consumer_cancelled(CancelMail::Reason /*reason*/) {}
-  // A delivery that has waited for the session window is dropped, because the link or its session
+  // A delivery that has waited in SessionOutput is dropped, because the link or its session
   // ends. This comes before release(), and for deliveries during release() from within send().
   virtual void on_unsent(std::uint64_t /*tag*/, bool /*settled*/) {}
   // See direct_reply.h. The name is empty if the link has no such address.

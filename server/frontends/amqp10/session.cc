@@ -292,7 +292,7 @@ void Session::return_messages(Connection::LoopSet* loops, bool is_orderly) {
 // Moving and reporting.
 
 bool Session::is_quiet() const {
-  return consumers_.is_quiet() && unconfirmed() == 0 &&
+  return consumers_.is_quiet() && unconfirmed() == 0 && output_.waiting_bytes() == 0 &&
          std::ranges::all_of(links_, [](const auto& entry) { return entry.second->is_quiet(); });
 }
 

@@ -45,13 +45,14 @@ void SessionOutput::send(OutgoingLink& link, const OutgoingDelivery& delivery) {
   // Every delivery uses a tag, so that ids and tags advance together.
   if (delivery.tag == 0) session_.consumers().next_tag();
   std::size_t sent_bytes = 0;
-  if (!write_frames(link, delivery, &sent_bytes)) keep(link, delivery, sent_bytes);
-  if (window_ == 0) pause_consumer(link);
+  if (!waiting_.empty() || !write_frames(link, delivery, &sent_bytes))
+    keep(link, delivery, sent_bytes);
+  if (!has_room()) pause_consumer(link);
 }
 
 bool SessionOutput::write_frames(const OutgoingLink& link, const OutgoingDelivery& delivery,
                                  std::size_t* sent_bytes) {
-  if (window_ == 0) return false;
+  if (window_ == 0 || delivery.is_held) return false;
   Amqp10Connection& connection = session_.connection();
   OutputQueue& output = connection.output();
   const std::size_t size_before = output.size();
@@ -115,7 +116,7 @@ std::optional<std::pair<std::uint64_t, std::uint64_t>> SessionOutput::tags_of(
                    tag_of(static_cast<std::uint64_t>(to)));
 }
 
-// Waiting for the window.
+// Waiting.
 
 void SessionOutput::keep(OutgoingLink& link, const OutgoingDelivery& delivery,
                          std::size_t sent_bytes) {
@@ -137,7 +138,7 @@ void SessionOutput::keep(OutgoingLink& link, const OutgoingDelivery& delivery,
     }
   }
   entry.delivery = {entry.pieces, entry.owner ? &entry.owner : nullptr, delivery.tag,
-                    delivery.settled};
+                    delivery.settled, delivery.is_held};
   count(entry);
 }
 
@@ -177,6 +178,18 @@ void SessionOutput::update_window(const wire::Flow& flow) {
                           "next-incoming-id is ahead of the transfers that the broker has sent"});
   }
   window_ = flow.incoming_window - std::min(unseen, flow.incoming_window);
+  send_waiting();
+}
+
+void SessionOutput::release(std::uint64_t tag) {
+  const auto at =
+      std::ranges::find(waiting_, tag, [](const Waiting& it) { return it.delivery.tag; });
+  if (at != waiting_.end()) at->delivery.is_held = false;
+  send_waiting();
+  resume_consumers();
+}
+
+void SessionOutput::send_waiting() {
   for (; !waiting_.empty(); waiting_.pop_front()) {
     Waiting& entry = waiting_.front();
     if (entry.flow) {
@@ -212,7 +225,7 @@ void SessionOutput::pause_consumer(const OutgoingLink& link) {
 
 void SessionOutput::resume_consumers() {
   // A consumer that fills the window again goes to the end, so that all get their turn.
-  for (std::size_t left = paused_.size(); left > 0 && window_ > 0 && !paused_.empty(); --left) {
+  for (std::size_t left = paused_.size(); left > 0 && has_room() && !paused_.empty(); --left) {
     const ClientConsumer* consumer = session_.consumers().find(paused_.front());
     paused_.erase(paused_.begin());
     if (consumer != nullptr) session_.consumers().set_paused(*consumer, false);

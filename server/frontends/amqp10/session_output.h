@@ -24,14 +24,18 @@ class SessionOutput {
   std::uint32_t next_transfer_id() const { return next_transfer_id_; }
   // In frames.
   std::uint32_t window() const { return window_; }
-  // The memory of what waits for the window.
+  // False: senders should stop, because their deliveries would only pile up here.
+  bool has_room() const { return window_ > 0 && waiting_bytes() < kHeldBytesMax; }
+  // The memory of what waits.
   std::uint64_t waiting_bytes() const { return memory_.bytes(); }
 
   void send(OutgoingLink& link, const OutgoingDelivery& delivery);
   void send_flow(OutgoingLink& link, const wire::Flow& flow);
   // Takes the window from the client's flow, and sends what has waited for it.
   void update_window(const wire::Flow& flow);
-  // Lets the consumers go on if the window has room.
+  // Sends a delivery with `is_held`, unless it was dropped. No queue may be in a command.
+  void release(std::uint64_t tag);
+  // Lets the consumers go on if there is room.
   void resume_consumers();
   void drop_waiting(OutgoingLink& link);
 
@@ -40,6 +44,8 @@ class SessionOutput {
                                                                  std::uint32_t last) const;
 
  private:
+  static constexpr std::uint64_t kHeldBytesMax = std::uint64_t{1} << 20;
+
   // A delivery, or a flow that must not overtake one.
   struct Waiting {
     OutgoingLink* link = nullptr;
@@ -63,12 +69,13 @@ class SessionOutput {
                     std::size_t* sent_bytes);
   void number(const OutgoingDelivery& delivery);
   void keep(OutgoingLink& link, const OutgoingDelivery& delivery, std::size_t sent_bytes);
+  void send_waiting();
   void count(Waiting& entry);
   void uncount(const Waiting& entry);
   void pause_consumer(const OutgoingLink& link);
 
   Session& session_;
-  std::list<Waiting> waiting_;  // empty unless the window is 0
+  std::list<Waiting> waiting_;  // behind a closed window or a held delivery
   std::vector<Run> runs_;
   std::vector<ConsumerKey> paused_;
   OutputShare memory_;

@@ -3,7 +3,7 @@ import time
 
 import pytest
 from all_protocols import start_node  # noqa: F401
-from amqp10_wire import ACCEPTED, RELEASED, bare, composite, queue_address, refused
+from amqp10_wire import ACCEPTED, RELEASED, bare, composite, message, queue_address, refused
 from proton import symbol, timestamp
 
 # ruff: noqa: F811
@@ -211,3 +211,27 @@ def test_direct_replies_pass_to_and_from_0_9_1(channel, connect10, name):
     channel.publish("", queue, b"?", reply_to="amq.rabbitmq.reply-to")
     client.sender(client.receiver(queue_address(queue), 1).receive().message.reply_to).send(b"to 0-9-1")
     assert channel.delivery().body == b"to 0-9-1"
+
+
+@pytest.mark.parametrize("kind", ["classic", "quorum"])
+def test_a_stored_request_is_accepted_before_it_is_delivered(connect10, declare, kind):
+    raw, address = connect10.raw().connect(), declare({"x-queue-type": kind})
+    raw.attach_sender(address)
+    raw.expect("flow")
+    raw.attach_receiver(address, 1)
+    raw.flow(handle=1, delivery_count=0, link_credit=10)
+    for _ in range(10):
+        raw.transfer(message(durable=True, reply_to="/queues/answers"))
+        assert [raw.read().kind for _ in range(2)] == ["disposition", "transfer"]
+
+
+def test_requests_keep_their_order_through_drains_and_detaches(connect10, declare):
+    client, address = connect10(), declare()
+    sender, link = client.sender(address), client.receiver(address, 5)
+    for n in range(90):
+        sender.post(b"%d" % n + b" " * 30_000, durable=True, reply_to="/queues/answers" if n % 3 else None)
+        if n % 10 == 0:
+            link.close()
+            link = client.receiver(address, 99)
+    sender.close()
+    assert [int(body) for body in bodies(link.drain())] == list(range(90))
