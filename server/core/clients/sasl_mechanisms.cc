@@ -23,6 +23,14 @@ std::string_view why_mechanism_is_refused(const Connection& connection,
   return "";
 }
 
+// Clients prefer EXTERNAL to their password, so it is offered only if it can succeed.
+bool certificate_may_log_in(const Users& users, const Peer& peer) {
+  if (users.service && users.admits(Identity::Source::kService)) return true;
+  return users.admits(Identity::Source::kOwn) &&
+         (users.table->find_user(peer.tls->login_name) != nullptr ||
+          (users.logs_in_by_subject && users.table->find_user(peer.tls->subject) != nullptr));
+}
+
 // Some SASL libraries repeat the user as the authorization identity, which asks for nothing more.
 std::optional<protocol::Credentials> parse_plain_with_identity(std::string_view response) {
   const std::string_view identity = response.substr(0, response.find('\0'));
@@ -34,9 +42,11 @@ std::optional<protocol::Credentials> parse_plain_with_identity(std::string_view 
 }  // namespace
 
 std::vector<std::string_view> offered_mechanisms(const Connection& connection) {
-  std::vector<std::string_view> offered = connection.loop().part<Users>().methods.mechanisms;
-  std::erase_if(offered, [&connection](std::string_view mechanism) {
-    return !why_mechanism_is_refused(connection, mechanism).empty();
+  const Users& users = connection.loop().part<Users>();
+  std::vector<std::string_view> offered = users.methods.mechanisms;
+  std::erase_if(offered, [&](std::string_view mechanism) {
+    return !why_mechanism_is_refused(connection, mechanism).empty() ||
+           (mechanism == "EXTERNAL" && !certificate_may_log_in(users, connection.peer()));
   });
   // The configuration then lists no mechanism with a password. The client learns what it lacks.
   if (offered.empty()) offered.emplace_back("EXTERNAL");

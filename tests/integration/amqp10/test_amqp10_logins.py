@@ -171,6 +171,18 @@ def test_a_certificate_logs_in_only_if_external_is_listed(tmp_path, only_externa
         assert admits(address, tls=guest) != only_external
 
 
+def test_external_is_offered_only_for_the_certificate_of_a_user(tmp_path):
+    root = Certificate(tmp_path, "root")
+    lines = (f"listeners.ssl.1 = 127.0.0.1:0\nssl_options.cacertfile = {root.file}\nssl_options.verify = verify_peer\n"
+             "ssl_cert_login_from = common_name\nauth_mechanisms.1 = EXTERNAL\nauth_mechanisms.2 = PLAIN\n")
+    with conf_broker(tmp_path, lines + Certificate(tmp_path, "server", root).keys("ssl_options")) as one:
+        for name in ("guest", "stranger"):
+            tls = trusting(root, Certificate(tmp_path, name, root))
+            with RawClient(one.addresses("with TLS on ")[0], tls=tls) as raw:
+                assert raw.sasl() == 0
+                assert ("EXTERNAL" in raw.mechanisms) == (name == "guest")
+
+
 def test_a_token_is_a_password_and_its_scopes_apply(start_daemon, connect10, tmp_path):
     key = Key("one")
     address = start_daemon(json.dumps({"auth": key.settings(tmp_path) | {"backends": ["oauth2"]}})).address
