@@ -75,8 +75,12 @@ std::string_view Session::handle_input(std::string_view input) {
 
 bool Session::keeps_client(std::string_view input) {
   using amqp10::HeaderMatch;
-  const HeaderMatch match =
-      settings().amqp10.enabled ? amqp10::match_header(input) : HeaderMatch::kNo;
+  HeaderMatch match = amqp10::match_header(input);
+  if (match == HeaderMatch::kYes && !settings().amqp10.enabled) {
+    log_of(LogArea::kConnection)
+        .warn("connection {}: the client speaks AMQP 1.0, but the setting amqp10 is off", name());
+    match = HeaderMatch::kNo;
+  }
   if (match == HeaderMatch::kYes) hand_over(amqp10::make_connection({*this}), input);
   has_chosen_protocol_ = match == HeaderMatch::kNo;
   return has_chosen_protocol_;

@@ -7,6 +7,7 @@
 #include "protocol/utf8.h"
 #include "server/core/auth/auth_service.h"
 #include "server/core/clients/topic_subscription.h"
+#include "server/frontends/amqp10/errors.h"
 
 namespace leveret::server::amqp10 {
 
@@ -76,7 +77,7 @@ void TerminusResolver::declare(const QueueDeclaration& wanted, Step next) {
       [this, wanted, go_on = before(std::move(next))](const ClientContext::DeclaredQueue& result) {
         ErrorResult error = result.error;
         if (error && error->text.find("': queue limit in vhost '") != std::string::npos)
-          error->code = protocol::ReplyCode::kResourceError;
+          error = make_error(protocol::ReplyCode::kResourceError, to_error(*error).description);
         if (error) return go_on(error);
         queue_ = result.name;
         if (wanted.exclusive || wanted.auto_delete)

@@ -187,8 +187,10 @@ std::string QueueDiagnosis::describe_consumers(const std::vector<ConsumerRow>& c
   const std::string who =
       format_text(consumers.size() == 1 ? "why.one_consumer" : "why.consumers",
                   {{"n", consumers.size()}, {"name", consumers.front().connection->label()}});
-  const std::string holding =
-      format_text(bounded ? "why.held_of" : "why.held", {{"n", held}, {"allowed", allowed}});
+  const std::string holding = format_text(bounded          ? "why.held_of"
+                                          : lacks_credit() ? "why.held_no_credit"
+                                                           : "why.held",
+                                          {{"n", held}, {"allowed", allowed}});
   return format_text(held == 0 ? (lacks_credit() ? "why.no_credit" : "why.reads_slowly")
                      : each    ? "why.takes"
                                : "why.no_ack",

@@ -127,6 +127,7 @@ def test_one_key_turns_the_protocol_off_and_a_lost_file_opens_nothing(start_daem
     assert api("GET", "health/checks/protocol-listener/amqp10")["status"] == "ok"
     daemon.reload("amqp10: off", RELOADED)
     assert is_off() and connect10.raw(daemon.address).write(AMQP_HEADER).read_bytes(8) != SASL_HEADER
+    daemon.wait_log("the setting amqp10 is off")
     connect(daemon.address).close()
     assert api("GET", "configuration")["amqp10"] is False
     assert api.send("GET", "health/checks/protocol-listener/amqp10")[0] == 503

@@ -91,6 +91,8 @@ def test_why_names_a_consumer_without_credit(api, connect10):
     assert "till-7" in reason and "has no link credit left" in reason
     receiver.flow(1).receive()
     assert "link credit" not in ctl(api, "why", "q")
+    assert client.sender("/queues/q").send() == ACCEPTED
+    assert "1 unacked message (no link credit left)" in ctl(api, "why", "q")
 
 
 def test_a_message_is_readable_and_keeps_rabbitmqs_payload(api, connect10):
