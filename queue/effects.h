@@ -55,7 +55,8 @@ struct Effect {
   // time.
   bool return_only = false;
   config::DiscardReason discarded = config::DiscardReason::kUnroutable;
-  MonotonicMs published_at = 0;  // kDeliver, kAppend, kDeadLetter
+  std::uint16_t plain_returns = 0;  // kDeliver; see Entry
+  MonotonicMs published_at = 0;     // kDeliver, kAppend, kDeadLetter
   MessageSeq seq;
   ConsumerId consumer;
   void* cookie = nullptr;

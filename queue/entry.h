@@ -25,6 +25,8 @@ struct Entry {
   std::uint32_t journal_file = 0;    // it is in this journal file or a later one; 0: in none
   bool redelivered = false;
   bool appended = false;  // the store keeps it
+  // The part of delivery_count that were no failures. It is not stored.
+  std::uint16_t plain_returns = 0;
 };
 
 // What a message in a queue takes in memory beside its body, roughly.

@@ -169,6 +169,7 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
   effect.appended = entry.appended;
   effect.redelivered = entry.redelivered;
   effect.delivery_count = entry.delivery_count;
+  effect.plain_returns = entry.plain_returns;
   effect.published_at = entry.published_at;
   // A selection has removed the header already.
   if (entry.redelivered && !selection_) [[unlikely]]

@@ -72,7 +72,7 @@ struct TransientCounts {
 // How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
 enum class ReturnKind : std::uint8_t {
   kFailed,       // basic.reject, or a closed channel or connection
-  kReturned,     // basic.nack or basic.recover
+  kReturned,     // basic.nack, basic.recover, or the outcome released
   kUnprocessed,  // as kReturned, but no type of queue raises the delivery count
 };
 

@@ -80,6 +80,8 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
       groups_changed |= selection_ && !selection_->have_same_group(before, entry);
     }
     if (counts) ++entry.delivery_count;
+    if (counts && kind != ReturnKind::kFailed && entry.plain_returns < UINT16_MAX)
+      ++entry.plain_returns;
     if (counts && settings_.delivery_limit && *settings_.delivery_limit >= 0 &&
         entry.delivery_count > static_cast<std::uint64_t>(*settings_.delivery_limit)) {
       discard(entry, DeadLetterReason::kDeliveryLimit, effects);

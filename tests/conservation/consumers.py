@@ -85,7 +85,7 @@ class AmqpConsumer(Consumer):
 
 
 class Amqp10Consumer(Consumer):
-    """Grants one credit for each settlement. Its "nack" is a "release", which does not count as an attempt."""
+    """Grants one credit for each settlement."""
 
     def __init__(self, broker, ledger, selector, prefetch, priority):
         # A JMS selector cannot look into the body.
@@ -95,15 +95,12 @@ class Amqp10Consumer(Consumer):
         self.link = self.client.receiver(self.address, prefetch, filters=filters,
                                          properties={"rabbitmq:priority": int32(priority)})
 
-    def settle(self, index, outcome):
-        super().settle(index, "release" if outcome == "nack" else outcome)
-
     def send_outcome(self, delivery, outcome):
         if outcome == "requeue":
             delivery.modify(failed=True, annotations={"x-opt-reason": "busy"} if len(self.held) % 2 else None)
         elif outcome == "reject":
             delivery.reject("app:invalid", "no address")
-        elif outcome == "release":
+        elif outcome == "nack":
             delivery.release()
         else:
             delivery.accept()

@@ -71,7 +71,7 @@ class Ledger:
             self.arrived.add(message.id)
         elif outcome == "reject":
             self.rejected.add(message.id)
-        elif outcome != "release":
+        else:
             self.delivery_counts[message.id] = self.delivery_counts.get(message.id, 0) + 1
 
     def on_found_in_sink(self, body, headers):

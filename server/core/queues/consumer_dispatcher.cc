@@ -47,6 +47,7 @@ void log_withheld(const QueueIdentity& queue, const Consumer& consumer,
                    delivery.delivery_count,
                    delivery.redelivered,
                    delivery.no_ack,
+                   delivery.plain_returns,
                    delivery.appended ? host_.store_key() : 0};
   link.bytes_in_flight += mail.message->footprint();
   loop_.send(link.to.loop, std::move(mail));

@@ -52,12 +52,12 @@ struct ConsumerLink::Subscriber final : ClientConsumer {
     Amqp10Connection& connection = link->connection();
     if (delivery.appended) connection.note_reliance();
     link->deliver(delivery.message, {0, queue, delivery.seq, key}, delivery.redelivered,
-                  delivery.delivery_count, delivery.appended);
+                  delivery.delivery_count - delivery.plain_returns, delivery.appended);
     return connection.after_delivery(queue, delivery.consumer);
   }
   bool take(const DeliverMail& mail) override {
     link->deliver(mail.message, {0, queue, mail.seq, key, mail.store_key}, mail.redelivered,
-                  mail.delivery_count, mail.store_key != 0);
+                  mail.delivery_count - mail.plain_returns, mail.store_key != 0);
     return true;
   }
   void on_supply(const SupplyMail& mail) override { link->on_supply(mail); }
@@ -241,7 +241,7 @@ void ConsumerLink::release(Ending ending, const std::function<void()>& done) {
     ClientConsumers& consumers = session().consumers();
     if (const ClientConsumer* own = consumer()) consumers.cancel_now(*own);
     return_declined();
-    // As in RabbitMQ, an orderly detach is not a failed delivery.
+    // A delivery limit must not drop messages that were only prefetched.
     consumers.requeue(key_, SettleMail::Kind::kUnprocessed);
     if (!outcomes_are_stalled(connection().loop())) loops.insert(queue_.loop);
   }

@@ -20,11 +20,18 @@ namespace {
 
 using OutcomeKind = wire::DeliveryState::Kind;
 
-SettleMail::Kind settlement_of(const wire::DeliveryState& outcome) {
+constexpr std::string_view kRetryTimeAnnotation = "x-opt-delivery-time";
+
+SettleMail::Kind settlement_of(const Session& session, const wire::DeliveryState& outcome) {
   using Kind = SettleMail::Kind;
   if (outcome.kind == OutcomeKind::kAccepted) return Kind::kAck;
   if (outcome.kind == OutcomeKind::kRejected || outcome.undeliverable_here) return Kind::kReject;
-  return outcome.delivery_failed ? Kind::kFail : Kind::kUnprocessed;
+  if (outcome.delivery_failed) return Kind::kFail;
+  // RabbitMQ's clients requeue without delivery-failed, and rely on the delivery limit. Qpid JMS
+  // does so only for prefetched messages.
+  const bool is_attempt = !session.connection().agreement().is_qpid_jms &&
+                          !outcome.message_annotations.find(kRetryTimeAnnotation);
+  return is_attempt ? Kind::kNack : Kind::kUnprocessed;
 }
 
 // Clients send stack traces, and a consumer of the dead letter may have frames of only 4 KiB.
@@ -72,7 +79,7 @@ MaybeError read_modification(const Connection& connection, const wire::Value& an
     const std::string_view name = key.text().value_or("");
     if (!name.starts_with("x-"))
       return Error{condition::kInvalidField, "the annotations of an outcome must begin with 'x-'"};
-    if (name != "x-opt-delivery-time") continue;
+    if (name != kRetryTimeAnnotation) continue;
     const auto wall_ms = value.timestamp() ? value.timestamp() : value.integer();
     if (!wall_ms) {
       return Error{condition::kInvalidField,
@@ -92,7 +99,7 @@ void settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
                          ClientConsumers::Entries& entries) {
   ClientConsumers& consumers = session.consumers();
   if (!outcome.error && outcome.message_annotations.entries().empty())
-    return consumers.settle(settlement_of(outcome), entries);
+    return consumers.settle(settlement_of(session, outcome), entries);
   queue::Amendment amendment;
   if (outcome.error) {
     amendment.edit = annotating_edit(session.connection(), reason_annotations(*outcome.error),
@@ -102,7 +109,7 @@ void settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
     consumers.unacked().put_back(entries);
     return session.fail(std::move(*error));
   }
-  consumers.settle_amended(settlement_of(outcome), entries, amendment);
+  consumers.settle_amended(settlement_of(session, outcome), entries, amendment);
 }
 
 void settle_with_defaults(Session& session, const ClientConsumers::Entries& entries) {

@@ -57,7 +57,8 @@ struct DeliverMail {
   std::uint32_t delivery_count = 0;
   bool redelivered = false;
   bool no_ack = false;
-  std::uint64_t store_key = 0;  // the queue's in the store; 0: the message is not stored
+  std::uint16_t plain_returns = 0;  // see queue::Entry
+  std::uint64_t store_key = 0;      // the queue's in the store; 0: the message is not stored
 };
 
 // To a queue's home loop: settlements in the order the client gave them.

@@ -35,8 +35,8 @@ def declare(channel, name, dead):
 
 
 @pytest.mark.parametrize("kind", ["classic", "quorum"])
-def test_only_failures_count_and_annotations_add_up(connect10, declare, dead, kind):
-    client, address = connect10(), declare({"x-queue-type": kind, "x-delivery-limit": 1})
+def test_only_failures_raise_the_header_and_annotations_add_up(connect10, declare, dead, kind):
+    client, address = connect10(), declare({"x-queue-type": kind, "x-delivery-limit": 3})
     letters, link = client.receiver(queue_address(dead), 9), client.receiver(address, 20)
     for last in ({"failed": True}, {"undeliverable": True}):
         client.sender(address).send(b"m", durable=True, subject="s", annotations={"x-a": 0, "x-own": 0})
@@ -44,6 +44,7 @@ def test_only_failures_count_and_annotations_add_up(connect10, declare, dead, ki
                 link.receive().modify(failed=True), link.receive().modify(**last, annotations={"x-b": [2]})]
         assert [(it.message.first_acquirer, it.message.delivery_count, it.annotations["x-a"]) for it in seen] == [
             (True, 0, 0), (False, 0, 0), (False, 0, "one"), (False, 1, "one")]
+        assert [it.annotations.get("x-delivery-count") for it in seen] == [None, 1, 2, 3]
         letter = letters.receive().accept()
         assert [letter.annotations[key] for key in ("x-own", "x-a", "x-b")] == [0, "one", [2]]
         assert letter.annotations["x-last-death-reason"] == ("delivery_limit" if "failed" in last else "rejected")
@@ -58,6 +59,18 @@ def test_only_dead_letters_for_jms_lose_their_expiry_time(connect10, declare, de
     assert client.receiver(address, 1).receive().reject().message.expiry_time == 7
     letter = client.receiver(queue_address(dead), 1).receive().message
     assert (letter.content_encoding, letter.expiry_time, letter.creation_time) == ("gzip", expiry, 5)
+
+
+def test_the_delivery_limit_ends_releases_but_not_postponements(connect10, declare, dead):
+    client, address = connect10(), declare({"x-queue-type": "quorum", "x-delivery-limit": 1})
+    client.sender(address).send(b"m")
+    link, jms = client.receiver(address), connect10(properties={"product": "QpidJMS"}).receiver(address)
+    for _ in range(2):
+        jms.flow(1).receive().release()
+        link.flow(1).receive().modify(annotations=retry_in(0))
+    for _ in range(2):
+        link.flow(1).receive().release()
+    assert client.receiver(queue_address(dead), 1).receive().annotations["x-last-death-reason"] == "delivery_limit"
 
 
 def test_a_lost_connection_is_a_failed_delivery_and_a_detach_is_not(connect10, declare):
