@@ -24,6 +24,14 @@ bool asks_for_sole_connection(const wire::Open& open) {
   return open.desired_capabilities.contains(kSoleConnection) && (!policy || policy->integer() == 0);
 }
 
+// RabbitMQ's Python client takes a close for a lost connection, and reconnects endlessly. It
+// reports a refusal only if the socket closes without an open. Its open has just Qpid Proton's
+// defaults.
+bool resembles_python_client(const wire::Open& open) {
+  return open.channel_max == INT16_MAX && open.properties.entries().empty() &&
+         open.desired_capabilities.is_null();
+}
+
 // Qpid JMS turns exactly this form into an InvalidClientIDException.
 Error container_in_use_error(const protocol::AmqpError& cause) {
   Error error{condition::kInvalidField, to_error(cause).description};
@@ -136,6 +144,7 @@ void Handshake::on_open(const wire::Open& open) {
         {condition::kNotAllowed, fmt::format("idle-time-out is {} ms, but must be at least {} ms",
                                              open.idle_timeout_ms, kIdleTimeoutMinMs)});
   }
+  explains_refusal_ = !resembles_python_client(open);
   const RuntimeSettings& settings = connection_.settings();
   agreement_.container_id = open.container_id;
   agreement_.is_sole_connection = asks_for_sole_connection(open);
@@ -209,7 +218,7 @@ void Handshake::send_open() {
 }
 
 bool Handshake::prepare_close() {
-  if (stage_ == Stage::kOpen) send_open();
+  if (stage_ == Stage::kOpen && explains_refusal_) send_open();
   return stage_ == Stage::kDone;
 }
 

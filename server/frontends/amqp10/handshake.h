@@ -36,7 +36,7 @@ class Handshake {
   bool expects_header() const { return stage_ == Stage::kSaslHeader || stage_ == Stage::kHeader; }
   void on_header(std::string_view header);
   void on_frame(wire::FrameType type, const wire::Value& performative);
-  // A close must follow an open, so this sends one if necessary. False: it is too early for both.
+  // A close must follow an open, so this sends one if necessary. False: the client gets neither.
   bool prepare_close();
 
  private:
@@ -52,6 +52,7 @@ class Handshake {
   Amqp10Connection& connection_;
   Agreement agreement_;
   Stage stage_ = Stage::kSaslHeader;
+  bool explains_refusal_ = true;
 };
 
 }  // namespace leveret::server::amqp10

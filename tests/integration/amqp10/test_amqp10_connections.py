@@ -149,15 +149,17 @@ def test_limits_a_forced_close_and_a_shutdown(start_node, connect10):
     node.api.add_user("app")
     node.api("PUT", "user-limits/app/max-connections", {"value": 1})
     node.api("PUT", "user-limits/app/max-channels", {"value": 2})
-    limited = node.amqp10("app", password="s3cret")
+    named = {"password": "s3cret", "properties": {"product": "test"}}
+    limited = node.amqp10("app", **named)
     exceeded = "connection", "amqp:resource-limit-exceeded"
-    assert refused(node.amqp10, "app", password="s3cret").why == exceeded
+    assert refused(node.amqp10, "app", **named).why == exceeded
     limited.session().close(), limited.session()
     assert refused(limited.session).why == exceeded
     limited.close()
 
     node.api("PUT", "vhosts/v", {})
-    assert refused(node.amqp10, "app", password="s3cret", vhost="v").why == ("connection", "amqp:not-allowed")
+    assert refused(node.amqp10, "app", **named, vhost="v").why == ("connection", "amqp:not-allowed")
+    assert connect10.raw().login().send("open", container_id="c", hostname="vhost:no", channel_max=32767).rest() == b""
     homeless, last = node.amqp10(vhost="v"), node.amqp10()
     node.api("DELETE", "vhosts/v")
     assert homeless.ended().why == ("connection", "amqp:connection:forced")

@@ -206,7 +206,7 @@ def test_the_auth_service_decides_about_users_vhosts_and_queues(start_daemon, co
         address = start_daemon(json.dumps({"auth": auth})).address
         assert not admits(address) and not admits(address, "PLAIN", b"\0app\0wrong")
         assert ("/user", {"username": "guest", "password": "guest"}) in service.requests
-        assert refused(connect10, address, user="outsider", password="pw").scope == "connection"
+        assert refused(connect10, address, user="outsider", password="pw", properties={"a": 1}).scope == "connection"
         client = connect10(address, user="app", password="pw")
         assert client.sender("public").send() == ACCEPTED
         assert refused(client.receiver, "private").condition == UNAUTHORIZED
