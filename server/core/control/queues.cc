@@ -115,9 +115,14 @@ std::string arguments_of(const Vhost& vhost, const QueueDeclaration& wanted,
   if (current != nullptr && !type.empty()) {
     type = name_of(current->from_arguments->type);
   }
-  if (wanted.server_named) return wanted.arguments;
-  return config::with_default_type(wanted.arguments, type, wanted.durable, wanted.exclusive,
-                                   wanted.auto_delete);
+  std::string arguments = wanted.server_named
+                              ? wanted.arguments
+                              : config::with_default_type(wanted.arguments, type, wanted.durable,
+                                                          wanted.exclusive, wanted.auto_delete);
+  if (wanted.names_type && current == nullptr &&
+      !protocol::FieldTable(arguments).find("x-queue-type"))
+    arguments += protocol::FieldTableBuilder().string("x-queue-type", "classic").bytes();
+  return arguments;
 }
 
 void declare_queue(Control& control, const QueueDeclaration& wanted,

@@ -51,6 +51,8 @@ struct QueueDeclaration {
   bool declared_durable = false;
   // With `passive`: the exclusive queue of another connection is found, too.
   bool ignores_owner = false;
+  // As in RabbitMQ 4, even a new classic queue gets the argument x-queue-type.
+  bool names_type = false;
 };
 
 // How a queue was declared.

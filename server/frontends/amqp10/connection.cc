@@ -351,7 +351,8 @@ void Amqp10Connection::close_by_server(const protocol::AmqpError& error) {
   if (!is_open()) return;
   Error reason = to_error(error);
   // RabbitMQ's clients reconnect after any other condition.
-  if (reason.description == "credential expired") reason.condition = condition::kUnauthorizedAccess;
+  if (reason.description.ends_with("credential expired"))
+    reason.condition = condition::kUnauthorizedAccess;
   fail(reason);
   // The client's answer must be read, even while publishers are blocked.
   resume_reading();

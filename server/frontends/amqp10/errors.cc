@@ -37,8 +37,11 @@ std::string_view condition_of_reply(protocol::ReplyCode code) {
 
 Error to_error(const protocol::AmqpError& error) {
   const std::string prefix = std::string(protocol::reply_name(error.code)) + " - ";
+  // Programs written for RabbitMQ look for these words.
+  const bool is_forced = error.code == protocol::ReplyCode::kConnectionForced;
   return {condition_of_reply(error.code),
-          error.text.substr(error.text.starts_with(prefix) ? prefix.size() : 0)};
+          (is_forced ? "Connection forced: " : "") +
+              error.text.substr(error.text.starts_with(prefix) ? prefix.size() : 0)};
 }
 
 Error no_transactions_error() {

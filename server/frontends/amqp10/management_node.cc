@@ -67,6 +67,7 @@ class ManagementCall : public std::enable_shared_from_this<ManagementCall> {
     wanted.exclusive = request_.exclusive;
     wanted.auto_delete = request_.auto_delete;
     wanted.arguments = request_.arguments;
+    wanted.names_type = true;
     // The client layer accepts these two cases, because clients of 0-9-1 rely on them.
     if (!wanted.passive && has_reserved_name()) return refuse_reserved_name("queue");
     if (wanted.name == kReplyTo) return report_missing_queue();

@@ -9,6 +9,14 @@
 #include "server/frontends/amqp10/management_request.h"
 
 namespace leveret::server::amqp10 {
+namespace {
+
+// RabbitMQ's JavaScript client takes the short encoding of true for false.
+std::string_view two_byte_boolean(bool value) {
+  return {value ? "\x56\1" : "\x56\0", 2};
+}
+
+}  // namespace
 
 ManagementReply ManagementReply::failure(Status status, std::string_view explanation) {
   constexpr std::size_t kExplanationBytes = 2048;
@@ -39,9 +47,9 @@ ManagementReply ManagementReply::of_queue(const ClientContext::DeclaredQueue& qu
   const auto map = writer.begin_map();
   writer.string("name").string(queue.name);
   writer.string("vhost").string(vhost);
-  writer.string("durable").boolean(description.durable);
-  writer.string("exclusive").boolean(description.exclusive);
-  writer.string("auto_delete").boolean(description.auto_delete || is_direct_reply);
+  writer.string("durable").raw(two_byte_boolean(description.durable));
+  writer.string("exclusive").raw(two_byte_boolean(description.exclusive));
+  writer.string("auto_delete").raw(two_byte_boolean(description.auto_delete || is_direct_reply));
   writer.string("type").string(type);
   wire::write_field_table(writer.string("arguments"), protocol::FieldTable(arguments));
   writer.string("message_count").uint64(queue.ready);

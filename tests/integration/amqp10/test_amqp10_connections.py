@@ -163,6 +163,7 @@ def test_limits_a_forced_close_and_a_shutdown(start_node, connect10):
     homeless, last = node.amqp10(vhost="v"), node.amqp10()
     node.api("DELETE", "vhosts/v")
     assert homeless.ended().why == ("connection", "amqp:connection:forced")
+    assert homeless.ended().description.startswith("Connection forced: ")
     homeless.close()
 
     node.daemon.reload(configuration(amqp10=False), "configuration reloaded")

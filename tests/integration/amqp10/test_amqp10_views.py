@@ -116,3 +116,12 @@ def test_migrate_accepts_these_clients_and_says_that_it_converts(start_daemon, c
     assert "converted to AMQP 0-9-1" in brokers.run("--dry-run")
     brokers.new.daemon.reload(QUICK_HASHES + "amqp10: off", "configuration reloaded")
     assert "turned off in Leveret" in brokers.run("--dry-run", code=65)
+
+
+def test_a_queue_without_a_type_looks_the_same_everywhere(api, connect, connect10):
+    client = connect10(api.daemon.address)
+    for expected in (201, 200):
+        status, queue = client.manage("PUT", "/queues/untyped", {})
+        assert status == expected
+        assert queue["arguments"] == api("GET", "queues/%2F/untyped")["arguments"] == {"x-queue-type": "classic"}
+    assert connect(api.daemon.address).channel().call("queue.declare", queue="untyped", durable=True).queue == "untyped"
