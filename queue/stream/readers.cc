@@ -40,8 +40,10 @@ ConsumerId Readers::add(Terms terms, Offset end, std::int64_t wall_ms) {
   if (reading.start == Start::kTime && reading.at <= wall_ms) wanted = {0, reading.at};
   for (const std::string& value : reading.filter)
     wanted.filter.push_back(FilterBits::places_of(value));
-  if (!reading.filter.empty() && reading.match_unfiltered)
+  if (!reading.filter.empty() && reading.match_unfiltered) {
     wanted.filter.push_back(FilterBits::places_of(std::nullopt));
+    wanted.filter.push_back(FilterBits::places_of(""));
+  }
   if (reader.resumes()) {
     if (positions_.size() >= kTagsMax && !positions_.contains(reader.tag))
       positions_.erase(
@@ -217,7 +219,8 @@ void Readers::read_for_next() {
 Readers::Filtered Readers::apply_filters(const Reader& reader, const Message& message) {
   if (!reader.reading.filter.empty()) {
     const auto value = filter_value_of(message);
-    if (value ? !reader.reading.filter.contains(*value) : !reader.reading.match_unfiltered)
+    const bool is_listed = value && reader.reading.filter.contains(*value);
+    if (!is_listed && !(reader.reading.match_unfiltered && value.value_or("").empty()))
       return {.accepted = false};
   }
   return reader.accepts ? reader.accepts(message) : Filtered();

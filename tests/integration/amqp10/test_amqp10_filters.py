@@ -223,3 +223,10 @@ def test_offsets_and_filter_values_of_a_stream(connect10, name):
         expect(client.receiver(address, filters=filters | FIRST), numbers, filters)
     for filters in ({OFFSET: "soon"}, {OFFSET: -1}, {values: [1]}, {"unknown": 1}, selector("n >")):
         assert refused(client.receiver, address, filters=filters).scope == "link"
+
+
+def test_an_empty_filter_value_counts_as_unfiltered(connect10, name):
+    client, filters = connect10(), {"rabbitmq:stream-filter": "a", "rabbitmq:stream-match-unfiltered": True}
+    address = declare(client, name(), "stream")
+    publish(client.sender(address), [{"annotations": {"x-stream-filter-value": one}} for one in ("b", "")])
+    expect(client.receiver(address, filters=filters | FIRST), [1], filters)
