@@ -160,7 +160,9 @@ YamlNode convert_oauth(ConfSettings& conf, const ConfSetting& cause) {
     }
   }
   if (conf.peek(prefix + "resource_server_id") == nullptr)
-    conf.fail(cause, "turns on OAuth 2 logins. Set auth_oauth2.resource_server_id for them.");
+    conf.fail(cause,
+              "begins a list that turns on OAuth 2 logins. Set auth_oauth2.resource_server_id in "
+              "this file; advanced.config cannot configure them.");
   YamlNode oauth;
   oauth.place = conf.peek(prefix)->key_place;
   for (const char* key : {"resource_server_id", "issuer", "scope_prefix", "additional_scopes_key",
