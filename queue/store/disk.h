@@ -101,6 +101,8 @@ class Disk {
   // The newest format version that all machines with a copy of these files can read. Does not
   // block.
   virtual std::uint32_t format_limit() { return UINT32_MAX; }
+  // As format_limit(), for a format without which clients are refused.
+  virtual std::uint32_t urgent_format_limit() { return format_limit(); }
 };
 
 // `error`, met when a file was to be removed or renamed; none if nobody can open the file, since

@@ -68,7 +68,7 @@ Store::~Store() = default;
 
 bool Store::allow_trailers() {
   if (journal_->format() >= kTrailerFormat) return true;
-  if (disk_.format_limit() < kTrailerFormat) return false;
+  if (disk_.urgent_format_limit() < kTrailerFormat) return false;
   journal_->raise_format(kTrailerFormat);
   return true;
 }

@@ -18,7 +18,7 @@ StandbySource::StandbySource(const config::Settings& settings, const Clock& cloc
               }}),
       backlog_(replication::cluster_id_of(loops_.env().disk, queue::store::draw_random),
                loops_.env().sizes, queue::store::draw_random),
-      disk_(disk, backlog_),
+      disk_(disk, backlog_, [this, &clock] { return clock.now_ms() >= alone_from_; }),
       database_(disk_),
       snapshots_(loops_.env().disk, queue::store::draw_random(),
                  {[this] { return backlog_.position(); }, nullptr}),
@@ -54,6 +54,13 @@ StandbySource::~StandbySource() {
   loops_.stop();
 }
 
+void StandbySource::begin_serving() {
+  // Running standbys reconnect within this time. A promoted standby may never get one of its own.
+  constexpr MonotonicMs kReconnectMs = 6000;
+  alone_from_ = loops_.env().clock.now_ms() + kReconnectMs;
+  is_serving_ = true;
+}
+
 Replication StandbySource::for_broker() {
   return {{&disk_, nullptr, [this] { note_loss(); }},
           &database_,
@@ -83,6 +90,7 @@ void StandbySource::receive(const std::string& route, std::string_view message) 
   if (const auto pull = replication::decode<replication::Pull>(message)) {
     const replication::Pulled answer = backlog_.answer(*pull);
     standbys_.note(route, *pull, answer);
+    alone_from_ = env.clock.now_ms() + replication::kStandbyForgottenMs;
     disk_.set_format_limit(standbys_.store_format());
     return env.send(route, replication::encode(answer));
   }

@@ -25,7 +25,7 @@ class StandbySource {
   Replication for_broker();
   // Must be called when the broker has started. Standbys get no answer before that, because the
   // start may find that data was lost.
-  void begin_serving() { is_serving_ = true; }
+  void begin_serving();
 
  private:
   void note_loss();
@@ -38,6 +38,7 @@ class StandbySource {
   replication::DatabaseOnDisk database_;
   replication::SnapshotSource snapshots_;
   replication::StandbyTracker standbys_;
+  std::atomic<MonotonicMs> alone_from_{INT64_MAX};  // unless a standby pulls before
   std::atomic<bool> is_serving_{false};
   std::atomic<bool> has_lost_data_{false};
 };

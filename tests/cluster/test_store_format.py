@@ -58,3 +58,9 @@ def test_a_source_shares_bodies_only_when_it_knows_its_standby(daemon):
     assert connect(standby.address).channel().bodies("kept") == [BODY] * COUNT
     with Client(standby.address) as client:
         assert bare(client.receiver("/queues/purged", 1).receive().raw) == bare(AMQP10_MESSAGE)
+
+
+def test_a_source_without_a_standby_takes_amqp10_messages(daemon):
+    source = daemon("source").start().wait_log("Server startup complete")
+    with Client(source.address) as client:
+        assert client.sender("q").send(raw=AMQP10_MESSAGE) == ACCEPTED

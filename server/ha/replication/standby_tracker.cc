@@ -9,7 +9,6 @@ namespace leveret::replication {
 namespace {
 
 constexpr MonotonicMs kStandbySilentMs = 3000;
-constexpr MonotonicMs kStandbyForgottenMs = 3'600'000;
 
 }  // namespace
 
@@ -22,6 +21,13 @@ void StandbyTracker::note(const std::string& route, const Pull& pull, const Pull
   if (standby.route != route)
     server::log_of(config::LogArea::kCluster)
         .info("the standby {} follows from {}", pull.name, route);
+  if (standby.route != route && pull.store_format < queue::store::kFormatVersion) {
+    server::log_of(config::LogArea::kCluster)
+        .warn(
+            "the standby {} runs an older release, and cannot read AMQP 1.0 messages. Upgrade it. "
+            "If you remove it instead, it counts for another hour, or until this process restarts",
+            pull.name);
+  }
   standby.route = route;
   standby.last_index = pull.after.index;
   standby.bytes_behind = answer.bytes_left;

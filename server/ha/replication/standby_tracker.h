@@ -12,6 +12,8 @@
 
 namespace leveret::replication {
 
+inline constexpr MonotonicMs kStandbyForgottenMs = 3'600'000;
+
 // Tracks the warm standbys that follow this process, by their Pull requests. Used by one thread.
 class StandbyTracker {
  public:

@@ -2,8 +2,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/ha/replication/backlog.h"
@@ -15,7 +17,9 @@ namespace leveret::replication {
 // returned, so the backlog has them in the right order.
 class TappedDisk final : public Disk {
  public:
-  TappedDisk(Disk& local, Backlog& backlog) : local_(local), backlog_(backlog) {}
+  // `is_alone` says that no standby is known or expected. Any thread calls it.
+  TappedDisk(Disk& local, Backlog& backlog, std::function<bool()> is_alone = nullptr)
+      : local_(local), backlog_(backlog), is_alone_(std::move(is_alone)) {}
 
   DiskResult<std::unique_ptr<File>> open(const std::string& name, OpenMode mode) override;
   DiskFailure rename(const std::string& from, const std::string& to) override;
@@ -26,11 +30,15 @@ class TappedDisk final : public Disk {
   bool copies_on_write() override { return local_.copies_on_write(); }
   void reclaim_space() override { local_.reclaim_space(); }
   std::uint32_t format_limit() override { return format_limit_; }
+  std::uint32_t urgent_format_limit() override {
+    return is_alone_ && is_alone_() ? UINT32_MAX : format_limit();
+  }
   void set_format_limit(std::uint32_t format) { format_limit_ = format; }
 
  private:
   Disk& local_;
   Backlog& backlog_;
+  const std::function<bool()> is_alone_;
   std::atomic<std::uint32_t> format_limit_{1};
 };
 
