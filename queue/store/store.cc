@@ -55,6 +55,7 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
                                 Journal::Options{options_.journal_file_bytes, options_.random,
                                                  options_.reserve_bytes, recovered_.journal_format},
                                 recovered_.next_journal_file);
+  disk_.note_format(recovered_.journal_format);
   for (const Journal::FileInfo& file : recovered_.journal_files) journal_->adopt(file);
   saved_file_ = recovered_.next_journal_file;
   note_journal_length();
@@ -70,6 +71,7 @@ bool Store::allow_trailers() {
   if (journal_->format() >= kTrailerFormat) return true;
   if (disk_.urgent_format_limit() < kTrailerFormat) return false;
   journal_->raise_format(kTrailerFormat);
+  disk_.note_format(kTrailerFormat);
   return true;
 }
 

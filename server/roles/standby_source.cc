@@ -108,7 +108,7 @@ void StandbySource::receive(const std::string& route, std::string_view message) 
 
 replication::Status StandbySource::status() {
   replication::Status status;
-  loops_.call([&] { standbys_.add_status(&status.peers); });
+  loops_.call([&] { standbys_.add_status(disk_.needed_format(), &status.peers); });
   return status;
 }
 

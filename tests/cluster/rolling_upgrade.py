@@ -17,6 +17,7 @@ from pathlib import Path
 
 from nodes import BROKEN, Cluster, await_service, eventually
 
+from amqp10_wire import ACCEPTED, Client
 from broker import end_in_order
 from checked_cluster import CheckedCluster
 
@@ -24,7 +25,7 @@ from checked_cluster import CheckedCluster
 class Upgrade(CheckedCluster):
     def __init__(self, directory, options):
         super().__init__(Cluster(directory, election_timeout=options.election_timeout), random.Random())
-        self.new_binary = options.new_binary
+        self.old_binary, self.new_binary = options.old_binary, options.new_binary
         for node in self.nodes:
             node.binary = options.old_binary
 
@@ -67,12 +68,24 @@ class Upgrade(CheckedCluster):
         self.hand_over(last)
         self.check_nodes()
 
+    def check_downgrade(self):
+        leader, node = self.cluster.leader(), self.cluster.followers()[0]
+        with Client(leader.address) as client:
+            assert client.sender("format-3").send() == ACCEPTED
+        node.stop()
+        node.binary = self.old_binary
+        node.start()
+        eventually(lambda: "cannot read the data" in leader.run("cluster", "handover", node.name, code=None),
+                   "a refused handover to the old release")
+
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     for name in ("old_binary", "new_binary"):
         parser.add_argument(name, type=lambda text: Path(text).resolve())
     parser.add_argument("--election-timeout", help="default: that of the nodes")
+    parser.add_argument("--downgrade", action="store_true",
+                        help="then check that OLD_BINARY, which lacks store format 3, is not made the leader again")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, end_in_order)
     directory = Path(tempfile.mkdtemp(prefix="leveret-upgrade."))
@@ -80,6 +93,8 @@ def main():
     violations = upgrade.ledger.violations
     try:
         upgrade.run()
+        if options.downgrade:
+            upgrade.check_downgrade()
     except (*BROKEN, AssertionError) as error:
         violations.add("errors", f"{type(error).__name__}: {error}")
     finally:

@@ -65,6 +65,8 @@ class ClusterDisk final : public Disk {
   // This keeps the store from filling files with zeros in advance, which would all be replicated.
   bool copies_on_write() override { return true; }
   std::uint32_t format_limit() override { return format_limit_; }
+  void note_format(std::uint32_t format) override { needed_format_ = format; }
+  std::uint32_t needed_format() const { return needed_format_; }
 
   // A sync that does not block. Returns false if all changes are committed already. Otherwise the
   // consensus thread calls `done` once they are, which must not block. One at a time.
@@ -109,6 +111,7 @@ class ClusterDisk final : public Disk {
   const Callbacks callbacks_;
   std::atomic<std::uint64_t> free_bytes_{UINT64_MAX};
   std::atomic<std::uint32_t> format_limit_{1};
+  std::atomic<std::uint32_t> needed_format_{1};
 
   mutable Mutex mutex_;
   std::condition_variable committed_moved_;

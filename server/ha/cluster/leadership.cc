@@ -120,6 +120,7 @@ void Leadership::limit_store_format(std::uint32_t own) {
         std::min(least, peer == nullptr ? queue::store::kFirstFormat : peer->status.store_format);
   }
   disk_->set_format_limit(least);
+  if (is_serving_) node_.needed_format = disk_->needed_format();
 }
 
 void Leadership::share_free_space() {
@@ -173,6 +174,10 @@ std::string Leadership::command(const replication::Command& command) {
     if (command.name == node_.settings.node) return "node " + command.name + " leads already";
     if (find_successor(node_, command.name) != nullptr) return "";
     if (command.name.empty()) return "no other node is reachable and up to date";
+    const Member* member = node_.consensus->members().find(command.name);
+    const Peer* peer = member == nullptr ? nullptr : node_.peers.find(member->id);
+    if (peer != nullptr && node_.is_too_old(peer->status))
+      return "node " + command.name + " runs a release that cannot read the data; upgrade it";
     return "node " + command.name +
            " is not a voter, is unreachable, is not up to date, or is short of disk space";
   }

@@ -21,7 +21,7 @@ void propose_members(NodeContext& node, std::vector<Member> all) {
 
 bool is_up_to_date(const NodeContext& node, const Member& member) {
   const Peer* peer = node.peers.find(member.id);
-  if (peer == nullptr || !peer->status.is_eligible) return false;
+  if (peer == nullptr || !peer->status.is_eligible || node.is_too_old(peer->status)) return false;
   if (has_disk_alarm(node, peer->status) && !has_disk_alarm(node)) return false;
   const replication::EntryLog& log = node.replica.log();
   const std::uint64_t matched = node.consensus->matched(member.id);
@@ -56,6 +56,8 @@ std::string add_member(NodeContext& node, const replication::Command& command) {
            " has connected: start it with an empty data directory, this cluster's name and secret, "
            "and "
            "these members under cluster.nodes";
+  if (node.is_too_old(peer->status))
+    return "node " + command.name + " runs a release that cannot read the data; upgrade it";
   if (peer->status.has_data)
     return "node " + command.name + " has data of its own; empty its data directory";
   const auto address = config::PeerAddress::parse(

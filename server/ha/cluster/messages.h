@@ -87,6 +87,7 @@ struct StatusHeartbeat {
                 self.diverged);
     visit.added(self.store_format);
     visit.added(self.guards_space, self.is_full, self.recoveries, self.foreign);
+    visit.added(self.readable_format, self.needed_format);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -133,6 +134,9 @@ struct StatusHeartbeat {
   bool is_full = false;              // it has paused, or has no room for the snapshot that it needs
   std::vector<Recovery> recoveries;  // see HardState
   std::vector<Member> foreign;       // see PeerTable::foreign()
+
+  std::uint32_t readable_format = 1;  // as `store_format`, for the sender alone
+  std::uint32_t needed_format = 1;    // see Disk::note_format()
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/format.h>
 
+#include "queue/store/record.h"
 #include "server/ha/cluster/founding.h"
 #include "server/ha/cluster/free_space.h"
 #include "server/ha/cluster/membership.h"
@@ -175,6 +176,8 @@ void Node::describe_role(StatusHeartbeat* own) const {
       catch_up.snapshot_index().value_or(consensus() ? consensus()->state().commit : UINT64_MAX);
   own->diverged = history_.diverged_incarnations();
   own->store_format = standbys_.tracker().store_format();
+  own->readable_format = queue::store::kFormatVersion;
+  own->needed_format = context_.needed_format;
 }
 
 bool Node::accept_status(const StatusHeartbeat& heard) {
@@ -182,6 +185,7 @@ bool Node::accept_status(const StatusHeartbeat& heard) {
   if (history_.is_outvoted_after(heard)) refuse_to_run();
   if (context_.hard_state.has_diverged) return false;
   history_.adopt_recoveries(heard);
+  if (heard.is_leader && heard.is_serving) context_.needed_format = heard.needed_format;
   if (!repair_.catch_up().is_active()) history_.detect_restore(heard);
   if (leadership_ && consensus() && consensus()->is_leader()) {
     if (heard.term == leadership_->term()) lease_.note_echo(heard);
@@ -383,7 +387,7 @@ replication::Status Node::status() const {
   replication::Status report = make_status_report(context_, exchange_.own_status());
   report.serving = !serving_address().empty();
   report.leader_changes = leader_changes_;
-  standbys_.tracker().add_status(&report.peers);
+  standbys_.tracker().add_status(context_.needed_format, &report.peers);
   return report;
 }
 

@@ -43,6 +43,10 @@ struct NodeContext {
     const Peer* peer = consensus ? peers.find(consensus->state().leader) : nullptr;
     return peer != nullptr && peer->status.is_leader ? peer : nullptr;
   }
+  // Such a node can copy the files, but would exit as the leader.
+  bool is_too_old(const StatusHeartbeat& heard) const {
+    return heard.readable_format < needed_format;
+  }
   // True if a data file is corrupt, or if the files differ from what the log has written.
   bool has_bad_files() const {
     return !hard_state.damaged.empty() || !replica.difference().empty();
@@ -60,6 +64,7 @@ struct NodeContext {
   std::unique_ptr<Consensus> consensus;
   std::string preferred;                  // the current value of cluster.prefer
   std::uint64_t disk_limit = 0;           // the current value of limits.disk_free_limit, in bytes
+  std::uint32_t needed_format = 1;        // of the store, as the last leader has reported it
   bool is_own_address_confirmed = false;  // another node has reached this one at own_address()
   bool has_data = false;  // the directory has data files, and the node has not joined a cluster
 };

@@ -65,6 +65,7 @@ replication::PeerStatus describe_member(const NodeContext& node, const Member& m
   if (heard->free_bytes != UINT64_MAX) row.free_bytes = heard->free_bytes;
   if (reference.is_leader) row.differing_keys = differing_keys(reference.digests, heard->digests);
   row.damage = heard->damage;
+  row.is_too_old = node.is_too_old(*heard);
   // Under load every follower is slightly behind. One that lags more than this would delay confirms
   // if the majority needed it.
   constexpr MonotonicMs kLagMaxMs = 500;
@@ -73,7 +74,7 @@ replication::PeerStatus describe_member(const NodeContext& node, const Member& m
                         row.bytes_behind <= node.env.sizes.window &&
                         heard->applied >= reference.base.index;
   const bool answers = is_self || node.now() - peer->heard_at <= election_timeout_ms;
-  row.is_current = answers && !heard->is_leaving && reference.is_leader &&
+  row.is_current = answers && !row.is_too_old && !heard->is_leaving && reference.is_leader &&
                    (is_leader || (heard->is_eligible && keeps_up));
   return row;
 }

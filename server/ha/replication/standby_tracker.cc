@@ -58,12 +58,13 @@ std::uint32_t StandbyTracker::store_format() const {
   return least;
 }
 
-void StandbyTracker::add_status(std::vector<PeerStatus>* peers) const {
+void StandbyTracker::add_status(std::uint32_t needed_format, std::vector<PeerStatus>* peers) const {
   const MonotonicMs now = clock_.now_ms();
   for (const auto& [name, standby] : standbys_) {
     if (now - standby.heard_at > kStandbyForgottenMs) continue;
     peers->push_back({name, standby.route, "copy", false, now - standby.heard_at < kStandbySilentMs,
                       standby.fetches_files, standby.bytes_behind, now - standby.current_at});
+    peers->back().is_too_old = standby.store_format < needed_format;
   }
 }
 

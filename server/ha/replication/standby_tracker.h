@@ -26,8 +26,8 @@ class StandbyTracker {
   // format while more standbys may be about to connect.
   std::uint32_t store_format() const;
   // Appends a row for each standby. A silent one is listed for an hour, so that an operator notices
-  // it.
-  void add_status(std::vector<PeerStatus>* peers) const;
+  // it. `needed_format`: see Disk::note_format().
+  void add_status(std::uint32_t needed_format, std::vector<PeerStatus>* peers) const;
 
  private:
   struct Standby {

@@ -32,6 +32,7 @@ struct PeerStatus {
   bool has_lost_data = false;  // a node of this name runs with an empty data directory
   // The address in its own configuration, if it does not answer there and `address` is another one.
   std::string failing_address = {};
+  bool is_too_old = false;  // its release cannot read the data; also set for a warm standby
 };
 
 // A node that uses the cluster's name and secret, but is not a member.

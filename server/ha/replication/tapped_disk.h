@@ -30,6 +30,8 @@ class TappedDisk final : public Disk {
   bool copies_on_write() override { return local_.copies_on_write(); }
   void reclaim_space() override { local_.reclaim_space(); }
   std::uint32_t format_limit() override { return format_limit_; }
+  void note_format(std::uint32_t format) override { needed_format_ = format; }
+  std::uint32_t needed_format() const { return needed_format_; }
   std::uint32_t urgent_format_limit() override {
     return is_alone_ && is_alone_() ? UINT32_MAX : format_limit();
   }
@@ -40,6 +42,7 @@ class TappedDisk final : public Disk {
   Backlog& backlog_;
   const std::function<bool()> is_alone_;
   std::atomic<std::uint32_t> format_limit_{1};
+  std::atomic<std::uint32_t> needed_format_{1};
 };
 
 }  // namespace leveret::replication

@@ -36,6 +36,7 @@ HttpResponse check_loops(Call& call) {
 std::string why_not_current(const replication::PeerStatus& peer) {
   if (peer.has_lost_data) return "has lost its data, and must be removed and added";
   if (!peer.reachable) return "is not reachable";
+  if (peer.is_too_old) return "runs a release that cannot read the data";
   if (peer.has_disk_alarm) return "is short of disk space";
   if (!peer.damage.empty()) return "has damaged files: " + peer.damage;
   if (peer.fetches_files) return "is fetching the data files";

@@ -85,6 +85,7 @@ const char* trouble_of(const replication::PeerStatus& peer, const replication::S
     if (peer.role == "copy") return "copy_silent";
     return is_needed ? "peer_last" : "peer_silent";
   }
+  if (peer.is_too_old) return "peer_too_old";
   if (!peer.damage.empty()) return "peer_damaged";
   if (peer.ms_behind >= kLagMs && !peer.has_disk_alarm) return "peer_behind";
   return is_needed && !peer.is_current ? "peer_not_current" : nullptr;

@@ -34,6 +34,8 @@ class FakeDisk final : public Disk {
   DiskResult<Space> space() override;
   bool copies_on_write() override;
   std::uint32_t format_limit() override { return format_limit_; }
+  void note_format(std::uint32_t format) override { noted_format_ = format; }
+  std::uint32_t noted_format() const { return noted_format_; }
   void set_format_limit(std::uint32_t format) { format_limit_ = format; }
 
   // What a power cut leaves of what was not synced. In all of them a write may be torn.
@@ -123,6 +125,7 @@ class FakeDisk final : public Disk {
   struct State;
   const std::shared_ptr<State> state_;  // also of open files, which may outlive the disk
   std::uint32_t format_limit_ = UINT32_MAX;
+  std::uint32_t noted_format_ = 0;
 };
 
 }  // namespace leveret::queue::store

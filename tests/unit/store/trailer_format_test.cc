@@ -40,6 +40,17 @@ struct TrailerFormat : testing::Test {
   std::unique_ptr<StoreRig> rig = std::make_unique<StoreRig>(disk);
 };
 
+TEST_F(TrailerFormat, IsReportedToTheDiskAlsoAfterARestart) {
+  EXPECT_EQ(disk.noted_format(), kFirstFormat);
+  ASSERT_TRUE(rig->store().allow_trailers());
+  EXPECT_EQ(disk.noted_format(), kTrailerFormat);
+  rig->queue(1).publish("later");
+  rig->settle_down();
+  disk.note_format(0);
+  restart();
+  EXPECT_EQ(disk.noted_format(), kTrailerFormat);
+}
+
 TEST_F(TrailerFormat, WaitsForTheOtherMachinesAndThenStays) {
   disk.set_format_limit(kCompactFormat);
   EXPECT_FALSE(rig->store().allow_trailers());
