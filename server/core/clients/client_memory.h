@@ -8,9 +8,10 @@ namespace leveret::server {
 // Memory that cannot be paged out, and that is freed only when a client acts.
 enum class ClientMemory : std::uint8_t {
   kTransactions,
-  kOutput,      // of connections whose socket takes no more
-  kReplies,     // the part of kOutput that no queue can hold back: direct replies and returns
-  kAlarmInput,  // messages that had credit before the present alarm, and have arrived during it
+  kOutput,       // of connections whose socket takes no more
+  kReplies,      // the part of kOutput that no queue can hold back: direct replies and returns
+  kAlarmInput,   // messages that had credit before the present alarm, and have arrived during it
+  kParkedInput,  // more such messages, for which the disk has no room
 };
 
 // One owner's part of the process-wide total of a kind of ClientMemory, in bytes. The destructor
@@ -42,5 +43,6 @@ using TransactionShare = MemoryShare<ClientMemory::kTransactions>;
 using OutputShare = MemoryShare<ClientMemory::kOutput>;
 using ReplyShare = MemoryShare<ClientMemory::kReplies>;
 using AlarmInputShare = MemoryShare<ClientMemory::kAlarmInput>;
+using ParkedInputShare = MemoryShare<ClientMemory::kParkedInput>;
 
 }  // namespace leveret::server

@@ -20,9 +20,10 @@ Amqp10Connection::~Amqp10Connection() = default;
 // Input.
 
 std::string_view Amqp10Connection::handle_input(std::string_view input) {
+  const bool goes_on = replay_parked();
   do {
     run_deferred();
-  } while (!lingers() && accepts_requests() && take_next(&input));
+  } while (goes_on && !lingers() && accepts_requests() && take_next(&input));
   return lingers() ? await_close(input) : input;
 }
 
@@ -36,7 +37,7 @@ bool Amqp10Connection::take_next(std::string_view* input) {
   wire::Frame frame;
   switch (wire::parse_frame(*input, agreement().incoming_frame_max, &frame)) {
     case wire::FrameStatus::kComplete:
-      if (!frame.body.empty() && !on_frame(frame)) break;
+      if (!frame.body.empty() && !take_or_park(frame, input->substr(0, frame.size))) break;
       input->remove_prefix(frame.size);
       return true;
     case wire::FrameStatus::kIncomplete:
@@ -129,6 +130,7 @@ void Amqp10Connection::run_deferred() {
 
 void Amqp10Connection::go_on() {
   run_deferred();
+  replay_parked();
   SocketConnection::go_on();
   // A rate limit serves the connections in turn, and this one's turn ends with the call.
   if (withholds_credit_) review_credit();
@@ -277,19 +279,22 @@ bool Amqp10Connection::may_grant_credit() {
   return passes;
 }
 
+// Half of it is kept for connections with consumers.
+std::uint64_t Amqp10Connection::alarm_budget() const {
+  const bool consumes = std::ranges::any_of(
+      sessions_, [](const auto& entry) { return !entry.second->consumers().is_quiet(); });
+  return connections_of(loop()).settings()->memory.unread_output / (consumes ? 2 : 4);
+}
+
 // The settlements that would end an alarm may stand behind messages that were already on their way.
-// So those are taken, within a budget of the process, half of which is kept for consumers.
+// So those are taken, within a budget.
 bool Amqp10Connection::admits_promised(std::size_t bytes, bool begins_message) {
-  const LoopConnections& connections = connections_of(loop());
-  if (connections.alarm().empty()) return true;
+  if (connections_of(loop()).alarm().empty()) return true;
   const std::uint64_t total = AlarmInputShare::total() + bytes;
   // A full journal would stop the consumers of all connections.
   const bool fits_disk = disk_can_spare(loop(), total);
   if (!fits_disk && begins_message) return admits_unpromised();
-  const bool consumes = std::ranges::any_of(
-      sessions_, [](const auto& entry) { return !entry.second->consumers().is_quiet(); });
-  const std::uint64_t budget = connections.settings()->memory.unread_output / (consumes ? 2 : 4);
-  if (!fits_disk || total > budget)
+  if (!fits_disk || total > alarm_budget())
     return passes_throttle(client().throttle().admit_body_part(bytes));
   taken_in_alarm_.set(taken_in_alarm_.bytes() + bytes);
   return true;
@@ -305,6 +310,7 @@ void Amqp10Connection::on_tick() {
   SocketConnection::on_tick();
   if (!is_open()) return;
   if (withholds_credit_) review_credit();
+  if (!parked_.empty()) go_on_later();
   // The disk may have become full.
   if (is_paused(Pause::kOutcomes)) touch_output();
   const std::uint64_t version = client().vhost()->routes->version();

@@ -93,6 +93,8 @@ class Amqp10Connection final : public SocketConnection {
   // For a frame of a message that has credit, and for a message without. False: it has to wait.
   bool admits_promised(std::size_t bytes, bool begins_message);
   bool admits_unpromised() { return passes_throttle(client().throttle().admit_message()); }
+  // Transfers have arrived that their links have not seen yet.
+  bool has_parked_transfers() const { return !parked_.empty(); }
   std::uint64_t incomplete_bytes() const override { return incomplete_bytes_; }
   void set_incomplete_bytes(std::uint64_t bytes) { incomplete_bytes_ = bytes; }
 
@@ -111,6 +113,13 @@ class Amqp10Connection final : public SocketConnection {
   void review_credit();
   void write_outcomes();
   bool awaits_outcomes() const;
+  // In bytes, for all connections together.
+  std::uint64_t alarm_budget() const;
+
+  // See parked_transfers.cc. The first two return false if nothing more can be handled now.
+  bool take_or_park(const wire::Frame& frame, std::string_view bytes);
+  bool replay_parked();
+  bool may_park(std::size_t bytes) const;
 
   void go_on() override;
   void release_messages(LoopSet* loops) override;
@@ -131,6 +140,8 @@ class Amqp10Connection final : public SocketConnection {
   std::list<std::function<void()>> deferred_;
   TimerId heartbeat_timer_;
   AlarmInputShare taken_in_alarm_;
+  std::list<std::string> parked_;  // complete frames
+  ParkedInputShare parked_memory_;
   std::uint64_t incomplete_bytes_ = 0;
   std::uint64_t reviewed_routes_ = 0;  // their version at the last tick
   std::uint32_t last_generation_ = 0;

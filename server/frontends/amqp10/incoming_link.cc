@@ -65,7 +65,7 @@ void IncomingLink::send_flow() {
 void IncomingLink::take_flow(const wire::Flow& flow) {
   // A sender gives credit up by advancing its delivery-count.
   const std::uint32_t unused = flow.delivery_count.value_or(delivery_count_) - delivery_count_;
-  if (unused > 0 && unused <= promised_) {
+  if (unused > 0 && unused <= promised_ && !connection().has_parked_transfers()) {
     delivery_count_ += unused;
     promised_ -= unused;
     credit_ -= std::min(unused, credit_);

@@ -72,6 +72,21 @@ bool Session::on_frame(const wire::Value& performative, std::string_view payload
   return true;
 }
 
+bool Session::must_follow_publishes(const wire::Value& performative) const {
+  using wire::Descriptor;
+  const auto publishes = [](const auto& entry) {
+    return entry.second->is_incoming() &&
+           static_cast<const IncomingLink&>(*entry.second).publishes_;
+  };
+  const Descriptor kind = performative.descriptor();
+  if (kind == Descriptor::kEnd) return std::ranges::any_of(links_, publishes);
+  if (kind != Descriptor::kTransfer && kind != Descriptor::kDetach) return false;
+  // Both begin with the handle.
+  const auto handle = performative.inner().items().next().unsigned_integer();
+  const auto at = handle ? links_.find(static_cast<std::uint32_t>(*handle)) : links_.end();
+  return at != links_.end() && publishes(*at);
+}
+
 void Session::on_attach(const wire::Value& performative) {
   wire::Attach attach;
   if (!connection_.decode(performative, &attach)) return;

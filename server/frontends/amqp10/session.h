@@ -56,6 +56,8 @@ class Session {
 
   // False: the frame has to wait in the input.
   bool on_frame(const wire::Value& performative, std::string_view payload);
+  // Whether the frame must not overtake the earlier transfers of a publisher.
+  bool must_follow_publishes(const wire::Value& performative) const;
   // False: a link is still short of credit.
   bool review_credit();
   void review_targets();

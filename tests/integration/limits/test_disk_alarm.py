@@ -4,7 +4,6 @@ import os
 import shutil
 import subprocess
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from amqp10_wire import message, queue_address
@@ -227,21 +226,23 @@ def test_dead_letters_wait_for_space_and_consumers_do_not(small_disk, connect, d
 
 
 @ROOT_ONLY
-def test_amqp10_messages_that_had_credit_do_not_fill_the_disk(small_disk, connect, connect10):
+def test_amqp10_messages_that_had_credit_neither_fill_the_disk_nor_stop_consumers(small_disk, connect, connect10):
     channel, raw = connect(small_disk.address).channel(), connect10.raw(small_disk.address).connect()
-    queue, payload = queue_of(channel, durable=True), message(bytes(120_000), durable=True)
+    queue, count, size = queue_of(channel, durable=True), 200, 120_000
     raw.attach_sender(queue_address(queue))
-    credit = raw.expect("flow").link_credit
+    assert raw.expect("flow").link_credit >= count
     filler = fill_up(small_disk, 12)
     assert raw.expect("flow").link_credit == 0
-    with ThreadPoolExecutor(1) as pool:
-        sending = pool.submit(lambda: [raw.transfer(payload) for _ in range(credit)])
-        try:
-            eventually(lambda: channel.ready(queue) > 0)
-            time.sleep(0.3)
-            assert channel.ready(queue) * len(payload) < 12 * MIB
-            assert channel.get(queue).body == bytes(120_000)
-        finally:
-            filler.unlink()
-        sending.result()
-    channel.await_ready(queue, credit - 1)
+    for number in range(count):
+        payload = message((b"%d" % number).ljust(size), durable=True)
+        raw.transfer(payload[:100], more=True)
+        raw.send("transfer", 0, payload[100:], handle=0)
+    raw.flow(handle=0, delivery_count=count)
+    raw.attach_receiver(queue_address(queue), 1)
+    raw.settle(raw.flow(handle=1, delivery_count=0, link_credit=1).expect("transfer").delivery_id)
+    raw.send("detach", handle=1).expect("detach")
+    assert channel.ready(queue) * size < 12 * MIB
+    raw.send("close")
+    filler.unlink()
+    assert raw.expect("close").error is None
+    assert [int(got.body) for got in channel.empty(queue)] == list(range(1, count))
