@@ -1,6 +1,7 @@
 #include "server/core/clients/client_consumers.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
 
@@ -319,6 +320,20 @@ void ClientConsumers::requeue(ConsumerKey key, Kind kind) {
   });
   Entries entries;
   for (const std::uint64_t tag : tags) unacked_.take(tag, &entries);
+  settle(kind, entries);
+}
+
+void ClientConsumers::settle_oldest(ConsumerKey key, Kind kind, Connection::LoopSet* loops) {
+  std::map<ConsumerKey, std::uint64_t> oldest_tags;
+  unacked_.find_oldest([&](const Entry& entry) {
+    if (key == 0 || entry.consumer == key) oldest_tags.try_emplace(entry.consumer, entry.tag);
+    return entry.consumer == key;
+  });
+  Entries entries;
+  for (const auto& [consumer, tag] : oldest_tags) unacked_.take(tag, &entries);
+  for (const Entry& entry : entries) {
+    if (entry.queue.loop != connection_.loop().index()) loops->insert(entry.queue.loop);
+  }
   settle(kind, entries);
 }
 

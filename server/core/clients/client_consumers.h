@@ -138,6 +138,8 @@ class ClientConsumers {
   void when_settled(const QueueId& queue, const std::function<void()>& then);
   // Requeues the deliveries of one cancelled consumer.
   void requeue(ConsumerKey key, Kind kind = Kind::kRequeue);
+  // Settles the oldest delivery of that consumer, or with 0 of each one. Adds the other loops.
+  void settle_oldest(ConsumerKey key, Kind kind, Connection::LoopSet* loops);
   // The channel ends, after cancel_all(). `blameless`: no delivery limit counts the returns.
   void return_all(Connection::LoopSet* loops, bool blameless = false);
 

@@ -241,9 +241,13 @@ void ConsumerLink::release(Ending ending, const std::function<void()>& done) {
     ClientConsumers& consumers = session().consumers();
     if (const ClientConsumer* own = consumer()) consumers.cancel_now(*own);
     return_declined();
-    // A delivery limit must not drop messages that were only prefetched.
+    // The oldest message may have made the worker give up. A delivery limit must not drop the
+    // others, which were only prefetched. Qpid JMS reports its failures itself.
+    if (!connection().agreement().is_qpid_jms)
+      consumers.settle_oldest(key_, SettleMail::Kind::kNack, &loops);
     consumers.requeue(key_, SettleMail::Kind::kUnprocessed);
-    if (!outcomes_are_stalled(connection().loop())) loops.insert(queue_.loop);
+    loops.insert(queue_.loop);
+    if (outcomes_are_stalled(connection().loop())) loops.clear();
   }
   connection().fence_returned(loops, [this, ending, done] {
     release_queue(connection(), owned_, ending == Ending::kClosed,

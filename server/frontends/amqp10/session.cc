@@ -300,6 +300,9 @@ void Session::return_messages(Connection::LoopSet* loops, bool is_orderly) {
   if (publisher_) publisher_->incoming().pass_on_counts();
   if (state_ >= State::kReturned) return;
   state_ = State::kReturned;
+  // See ConsumerLink::release().
+  if (is_orderly && !connection_.agreement().is_qpid_jms && !connection_.is_interrupted())
+    consumers_.settle_oldest(/*key=*/0, SettleMail::Kind::kRequeue, loops);
   consumers_.return_all(loops, /*blameless=*/is_orderly);
   connection_.note_channel(ChannelId(channel_), /*opened=*/false);
 }

@@ -66,7 +66,7 @@ class Session {
   std::uint64_t unconfirmed() const;
   // The two steps of Connection::release_messages(). A second call does nothing.
   void cancel_consumers(Connection::LoopSet* loops);
-  // `is_orderly`: the client has asked to leave, without an error. No delivery has failed then.
+  // `is_orderly`: the client has asked to leave, without an error.
   void return_messages(Connection::LoopSet* loops, bool is_orderly);
   bool is_quiet() const;
   void leave_loop();

@@ -83,16 +83,23 @@ def test_a_lost_connection_is_a_failed_delivery_and_a_detach_is_not(connect10, d
     assert connect10().receiver(address, 1).receive().message.delivery_count == 1
 
 
-@pytest.mark.parametrize("farewell", ["end", "close"])
-def test_a_farewell_is_a_failed_delivery_only_with_an_error(connect10, declare, farewell):
-    client, address = connect10(), declare({"x-queue-type": "quorum", "x-delivery-limit": 1})
-    client.sender(address).send(b"prefetched")
-    for error in (None, None, composite("error", condition="app:crashed"), None):
-        raw = connect10.raw().connect()
-        raw.attach_receiver(address)
-        raw.flow(handle=0, delivery_count=0, link_credit=1).expect("transfer")
-        raw.send(farewell, error=error).expect(farewell)
-    assert client.receiver(address, 1).receive().message.delivery_count == 1
+@pytest.mark.parametrize(("farewell", "fields", "product", "counts"), [
+    ("detach", {"handle": 0}, "other", [1, None]),
+    ("end", {}, "other", [1, None]),
+    ("close", {}, "other", [1, None]),
+    ("detach", {"handle": 0}, "QpidJMS", [None, None]),
+    ("close", {}, "QpidJMS", [None, None]),
+    ("end", {"error": composite("error", condition="app:crashed")}, "QpidJMS", [1, 1]),
+    ("close", {"error": composite("error", condition="app:crashed")}, "other", [1, 1]),
+])
+def test_an_orderly_farewell_does_not_count_prefetched_messages(connect10, declare, farewell, fields, product, counts):
+    client, address = connect10(), declare({"x-queue-type": "quorum"})
+    client.sender(address).send_all([b"oldest", b"prefetched"])
+    raw = connect10.raw().connect(properties={"product": product})
+    raw.attach_receiver(address)
+    raw.flow(handle=0, delivery_count=0, link_credit=2).expect("transfer"), raw.expect("transfer")
+    raw.send(farewell, **fields).expect(farewell)
+    assert [it.annotations.get("x-delivery-count") for it in client.receiver(address).drain(9)] == counts
 
 
 def test_a_range_covers_several_links_and_each_has_its_default_outcome(channel, connect10, declare, dead):
