@@ -25,7 +25,7 @@ class SessionOutput {
   // In frames.
   std::uint32_t window() const { return window_; }
   // False: senders should stop, because their deliveries would only pile up here.
-  bool has_room() const { return window_ > 0 && waiting_bytes() < kHeldBytesMax; }
+  bool has_room() const { return window_ > waiting_.size() && waiting_bytes() < kHeldBytesMax; }
   // The memory of what waits.
   std::uint64_t waiting_bytes() const { return memory_.bytes(); }
 

@@ -255,3 +255,11 @@ def test_requests_keep_their_order_through_drains_and_detaches(connect10, declar
             link = client.receiver(address, 99)
     sender.close()
     assert [int(body) for body in bodies(link.drain())] == list(range(90))
+
+
+def test_requests_stay_in_their_queue_while_the_session_window_is_closed(channel, connect10, name):
+    queue, raw = channel.queue(name(), durable=True), connect10.raw().connect()
+    connect10().sender(queue_address(queue)).send_all([bytes(10_000)] * 80, durable=True, reply_to="/queues/answers")
+    raw.attach_receiver(queue_address(queue))
+    raw.flow(handle=0, delivery_count=0, link_credit=80, incoming_window=1).expect("transfer")
+    assert channel.ready(queue) > 20
