@@ -15,6 +15,18 @@
 namespace leveret::server::amqp10 {
 namespace {
 
+// Other brokers schedule such a message. A time in the past is left over from an earlier retry.
+ErrorResult check_delivery_time(const wire::Sections& sections, const Loop& loop) {
+  constexpr std::int64_t kClockSkewMs = 1000;
+  const auto time = sections.annotations.find("x-opt-delivery-time");
+  if (!time ||
+      time->timestamp().value_or(time->integer().value_or(0)) <= loop.wall_ms() + kClockSkewMs)
+    return std::nullopt;
+  return protocol::make_error(
+      protocol::ReplyCode::kNotImplemented,
+      "a publisher cannot set x-opt-delivery-time; send x-delay to a delayed exchange");
+}
+
 // A link on which the client publishes to a queue, to an exchange, or to each message's `to`.
 class PublisherLink final : public IncomingLink {
  public:
@@ -139,6 +151,8 @@ void PublisherLink::publish_message(const IncomingDelivery& delivery, bool may_d
     return;
   }
   if (const ErrorResult refusal = find_route(sections)) return refuse(delivery, *refusal);
+  if (const ErrorResult refusal = check_delivery_time(sections, connection().loop()))
+    return refuse(delivery, *refusal);
   if (route_.declares_queue && may_declare &&
       !client().vhost()->routes->find_queue(route_.routing_key))
     return declare_and_publish(delivery, *sections.properties.to.text());

@@ -3,7 +3,7 @@ import time
 
 import pytest
 from all_protocols import start_node  # noqa: F401
-from amqp10_wire import ACCEPTED, RELEASED, bare, composite, message, queue_address, refused
+from amqp10_wire import ACCEPTED, REJECTED, RELEASED, bare, composite, message, queue_address, refused
 from proton import symbol, timestamp
 
 # ruff: noqa: F811
@@ -263,3 +263,8 @@ def test_requests_stay_in_their_queue_while_the_session_window_is_closed(channel
     raw.attach_receiver(queue_address(queue))
     raw.flow(handle=0, delivery_count=0, link_credit=80, incoming_window=1).expect("transfer")
     assert channel.ready(queue) > 20
+
+
+def test_a_publisher_cannot_schedule_a_message(connect10, declare):
+    sender = connect10().sender(declare())
+    assert [sender.send(annotations=retry_in(ms)) for ms in (HOUR_MS, 0)] == [REJECTED, ACCEPTED]
