@@ -17,6 +17,7 @@ from amqp10_wire import Client, RawClient, queue_address
 
 LOAD = ROOT / "build/clients/go/load"
 TRAFFIC = {
+    "classic queue, 1000 in flight": "--in-flight 1000",
     "classic queue, 200 in flight": "--in-flight 200",
     "quorum queue, 200 in flight": "--in-flight 200 --quorum",
     "classic queue, 1 in flight": "--in-flight 1",
