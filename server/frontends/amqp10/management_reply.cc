@@ -37,10 +37,6 @@ ManagementReply ManagementReply::of_queue(const ClientContext::DeclaredQueue& qu
   const bool is_direct_reply = queue.name.starts_with(kReplyTo);
   const std::string_view type =
       is_direct_reply ? "rabbit_volatile_queue" : config::name_of(description.type);
-  std::string arguments = description.arguments;
-  // RabbitMQ 4 adds the type to the arguments of every declaration.
-  if (!is_direct_reply && !protocol::FieldTable(arguments).find("x-queue-type"))
-    arguments += protocol::FieldTableBuilder().string("x-queue-type", type).take();
 
   ManagementReply reply{description.is_new ? kCreated : kOk};
   wire::Writer writer(reply.body);
@@ -51,7 +47,7 @@ ManagementReply ManagementReply::of_queue(const ClientContext::DeclaredQueue& qu
   writer.string("exclusive").raw(two_byte_boolean(description.exclusive));
   writer.string("auto_delete").raw(two_byte_boolean(description.auto_delete || is_direct_reply));
   writer.string("type").string(type);
-  wire::write_field_table(writer.string("arguments"), protocol::FieldTable(arguments));
+  wire::write_field_table(writer.string("arguments"), protocol::FieldTable(description.arguments));
   writer.string("message_count").uint64(queue.ready);
   writer.string("consumer_count").uint32(static_cast<std::uint32_t>(queue.consumers));
   // Clients look for a connection to one of these nodes. Only the leader serves connections.
