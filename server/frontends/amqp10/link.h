@@ -189,7 +189,7 @@ struct OutgoingDelivery {
   // From ClientConsumers::record(), just before. 0: the delivery is not recorded there.
   std::uint64_t tag = 0;
   bool settled = true;
-  // It waits for SessionOutput::release(), and later deliveries of the session wait behind it.
+  // It waits for SessionOutput::release(), or for the session's next settled delivery.
   bool is_held = false;
 };
 

@@ -44,6 +44,11 @@ void SessionOutput::send(OutgoingLink& link, const OutgoingDelivery& delivery) {
   }
   // Every delivery uses a tag, so that ids and tags advance together.
   if (delivery.tag == 0) session_.consumers().next_tag();
+  // A detach would lose a settled delivery that waits, so it ends the holds before it.
+  if (delivery.settled && window_ > 0 && !waiting_.empty()) {
+    for (Waiting& entry : waiting_) entry.delivery.is_held = false;
+    send_waiting();
+  }
   std::size_t sent_bytes = 0;
   if (!waiting_.empty() || !write_frames(link, delivery, &sent_bytes))
     keep(link, delivery, sent_bytes);
