@@ -279,11 +279,14 @@ bool Amqp10Connection::may_grant_credit() {
   return passes;
 }
 
+bool Amqp10Connection::has_consumers() const {
+  return std::ranges::any_of(
+      sessions_, [](const auto& entry) { return !entry.second->consumers().is_quiet(); });
+}
+
 // Half of it is kept for connections with consumers.
 std::uint64_t Amqp10Connection::alarm_budget() const {
-  const bool consumes = std::ranges::any_of(
-      sessions_, [](const auto& entry) { return !entry.second->consumers().is_quiet(); });
-  return connections_of(loop()).settings()->memory.unread_output / (consumes ? 2 : 4);
+  return connections_of(loop()).settings()->memory.unread_output / (has_consumers() ? 2 : 4);
 }
 
 // The settlements that would end an alarm may stand behind messages that were already on their way.
@@ -380,6 +383,13 @@ std::string_view Amqp10Connection::await_close(std::string_view input) {
 
 void Amqp10Connection::release_messages(LoopSet* loops) {
   loop().cancel_timer(heartbeat_timer_);
+  if (!parked_.empty()) {
+    log_of(LogArea::kConnection)
+        .warn(
+            "connection {} ({}): {} transfers were waiting for disk space, and are dropped "
+            "unconfirmed",
+            name(), client().user(), parked_.size());
+  }
   // What one session requeues must not be delivered to the next one.
   for (const auto& [channel, session] : sessions_) session->cancel_consumers(loops);
   for (const auto& [channel, session] : sessions_)

@@ -113,13 +113,14 @@ class Amqp10Connection final : public SocketConnection {
   void review_credit();
   void write_outcomes();
   bool awaits_outcomes() const;
+  bool has_consumers() const;
   // In bytes, for all connections together.
   std::uint64_t alarm_budget() const;
 
   // See parked_transfers.cc. The first two return false if nothing more can be handled now.
   bool take_or_park(const wire::Frame& frame, std::string_view bytes);
   bool replay_parked();
-  bool may_park(std::size_t bytes) const;
+  bool may_park(const wire::Value& performative, std::size_t bytes) const;
 
   void go_on() override;
   void release_messages(LoopSet* loops) override;
@@ -131,6 +132,9 @@ class Amqp10Connection final : public SocketConnection {
   MonotonicMs heartbeat_interval_ms() const override { return agreement().broker_idle_timeout_ms; }
   void send_heartbeat() override;
   void on_heartbeats_missed() override;
+  bool keeps_others_waiting() const override {
+    return agreement().is_sole_connection || !can_move();
+  }
   bool can_move() const override;
   void on_leaving_loop() override;
   void on_joined_loop() override;

@@ -13,6 +13,11 @@ namespace {
 // For the node of the list and the allocator.
 constexpr std::size_t kParkedFrameOverhead = 96;
 
+bool has_only_disk_alarm(const Loop& loop) {
+  const std::string& reason = connections_of(loop).alarm();
+  return !reason.empty() && reason.find("memory") == std::string::npos;
+}
+
 }  // namespace
 
 bool Amqp10Connection::take_or_park(const wire::Frame& frame, std::string_view bytes) {
@@ -26,7 +31,7 @@ bool Amqp10Connection::take_or_park(const wire::Frame& frame, std::string_view b
       (session != sessions_.end() && session->second->must_follow_publishes(performative));
   if (!keeps_place) return !parked_.empty() && on_frame(frame);
 
-  if (performative.descriptor() != wire::Descriptor::kTransfer || !may_park(bytes.size())) {
+  if (!may_park(performative, bytes.size())) {
     // Frames are read past parked ones only during an alarm, so this stops the socket.
     if (!parked_.empty()) admits_unpromised();
     return false;
@@ -37,10 +42,14 @@ bool Amqp10Connection::take_or_park(const wire::Frame& frame, std::string_view b
   return true;
 }
 
-bool Amqp10Connection::may_park(std::size_t bytes) const {
-  const LoopConnections& connections = connections_of(loop());
-  return !connections.alarm().empty() && connections.alarm().find("memory") == std::string::npos &&
-         ParkedInputShare::total() + bytes <= alarm_budget();
+bool Amqp10Connection::may_park(const wire::Value& performative, std::size_t bytes) const {
+  wire::Transfer transfer;
+  if (performative.descriptor() != wire::Descriptor::kTransfer ||
+      !wire::decode(performative, &transfer))
+    return false;
+  // Such a publisher may exit without waiting. WaitingInput then keeps its unread messages a while.
+  if (transfer.settled.value_or(false) && !has_consumers()) return false;
+  return has_only_disk_alarm(loop()) && ParkedInputShare::total() + bytes <= alarm_budget();
 }
 
 bool Amqp10Connection::replay_parked() {
@@ -57,7 +66,7 @@ bool Amqp10Connection::replay_parked() {
     wire::parse_frame(parked_.front(), UINT32_MAX, &frame);
     client().throttle().reopen();
     if (!on_frame(frame)) {
-      if (connections_of(loop()).alarm().empty()) return false;
+      if (!has_only_disk_alarm(loop())) return false;
       client().throttle().reopen();
       return true;
     }

@@ -2,6 +2,7 @@
 import errno
 import os
 import shutil
+import socket
 import subprocess
 import time
 
@@ -246,3 +247,20 @@ def test_amqp10_messages_that_had_credit_neither_fill_the_disk_nor_stop_consumer
     filler.unlink()
     assert raw.expect("close").error is None
     assert [int(got.body) for got in channel.empty(queue)] == list(range(1, count))
+
+
+@ROOT_ONLY
+def test_settled_amqp10_messages_outlast_their_blocked_publisher(small_disk, connect, connect10):
+    channel, raw = connect(small_disk.address).channel(), connect10.raw(small_disk.address).connect()
+    queue = queue_of(channel, durable=True)
+    raw.attach_sender(queue_address(queue), snd_settle_mode=1)
+    raw.expect("flow")
+    filler = fill_up(small_disk, LIMIT_MIB - 8)
+    assert raw.expect("flow").link_credit == 0
+    # The broker takes the first grant and one more.
+    for _ in range(520):
+        raw.transfer(message(durable=True), settled=True)
+    raw.stream.socket.shutdown(socket.SHUT_WR)
+    channel.await_ready(queue, 512)
+    filler.unlink()
+    channel.await_ready(queue, 520)
