@@ -110,7 +110,7 @@ class Amqp10Consumer(Consumer):
         self.client.manage("GET", self.address)
         self.unsynced.clear()
         for delivery in iter(self.link.poll, None):
-            headers = {**delivery.annotations, "x-delivery-count": delivery.message.delivery_count}
+            headers = dict(delivery.annotations)
             self.on_delivery(delivery.body, headers, delivery)
             message = self.held[-1][0]
             # Resends use AMQP 0-9-1, and have no subject.
