@@ -115,7 +115,13 @@ def test_kills_do_not_pile_up_log_files(cluster):
         victim.start()
         publish(leader, "q", [number])
         eventually(lambda: victim.status().get("commit", 0) >= leader.status()["commit"], "the entry")
-    eventually(lambda: len(list(victim.data.glob("replica.journal-*"))) <= 8, "a trimmed log")
+
+    def is_trimmed():
+        # An idle node saves no further checkpoint.
+        publish(leader, "q", [0])
+        return len(list(victim.data.glob("replica.journal-*"))) <= 8
+
+    eventually(is_trimmed, "a trimmed log")
     victim.kill()
     sizes = [path.stat().st_size for path in victim.data.glob("replica.journal-*")]
     assert len([size for size in sizes if size > 1 << 20]) <= 1
