@@ -448,6 +448,10 @@ def wait_for_the_next_journal_file(daemon):
 def test_a_disk_that_fails_refuses_the_change_and_ends_the_broker(daemon, connect):
     channel = channel_of(connect, daemon)
     channel.queue("stored", durable=True)
+    # An idle store may leave its next file until the first message.
+    channel.call("confirm.select")
+    channel.publish("", "stored", b"first", delivery_mode=2)
+    channel.wait("basic.ack")
     # The definitions are to meet the limit, not the store.
     wait_for_the_next_journal_file(daemon)
     resource.prlimit(daemon.process.pid, resource.RLIMIT_FSIZE, (65536, resource.RLIM_INFINITY))
