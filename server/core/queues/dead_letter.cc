@@ -137,6 +137,13 @@ std::function<void()> DeadLetters::begin_leaving(queue::store::QueueStore::Key s
   };
 }
 
+void DeadLetters::when_moved(std::function<void()> then) {
+  loop_.assert_home();
+  if (!moving_.any()) return then();
+  // A letter that no queue takes begins a second move, by the DiscardKeeper, as its first one ends.
+  moving_.when_ended([this, last = std::move(then)] { moving_.when_ended(last); });
+}
+
 void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {
   loop_.assert_home();
   const auto at = leaving_.find(source);

@@ -67,7 +67,7 @@ class DeadLetters {
   // Some are on their way to queues of other loops: the records that move them are to come.
   bool any_moving() const { return moving_.any(); }
   // Runs when those that are on their way now have their records in what this loop writes next.
-  void when_moved(std::function<void()> then) { moving_.when_ended(std::move(then)); }
+  void when_moved(std::function<void()> then);
   // Runs when all that are on their way out of that queue now are on stable storage elsewhere: it
   // may be forgotten then. Never, if the store fails before.
   void when_gone(queue::store::QueueStore::Key source, std::function<void()> then);
