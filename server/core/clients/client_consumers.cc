@@ -306,6 +306,21 @@ void ClientConsumers::settle_amended(Kind kind, const Entries& entries,
   }
 }
 
+// A crash may still leave a dead letter in both queues if it has to be durable in the new one
+// first; see joint_publish.cc.
+Connection::LoopSet ClientConsumers::loops_to_await(Kind kind, const Entries& entries) const {
+  Loop& loop = connection_.loop();
+  Connection::LoopSet loops;
+  if (kind == Kind::kAck || store_is_full(loop)) return loops;
+  if (kind == Kind::kReject) {
+    for (const Entry& entry : entries) {
+      if (entry.store_key != 0) loops.insert(entry.queue.loop);
+    }
+  }
+  if (queues_of(loop).dead_letters().any_moving()) loops.insert(loop.index());
+  return loops;
+}
+
 void ClientConsumers::when_settled(const QueueId& queue, const std::function<void()>& then) {
   // On a full disk the answer comes only when somebody frees space.
   if (store_is_full(connection_.loop())) return then();

@@ -134,6 +134,10 @@ class ClientConsumers {
   }
   // As settle(), for a requeue or a rejection that changes the messages.
   void settle_amended(Kind kind, const Entries& entries, const queue::Amendment& amendment) const;
+  // Call it after one of these two. It returns the loops that have yet to write a rejection or a
+  // dead letter. A fence() on them before the next request makes any later answer mean that the
+  // rejection survives SIGKILL. Acks need none, because the client's own loop writes them.
+  Connection::LoopSet loops_to_await(Kind kind, const Entries& entries) const;
   // Calls then() when the queue has handled the settlements so far, and their dead letters.
   void when_settled(const QueueId& queue, const std::function<void()>& then);
   // Requeues the deliveries of one cancelled consumer.

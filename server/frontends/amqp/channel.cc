@@ -11,9 +11,6 @@
 #include "queue/message_headers.h"
 #include "server/core/clients/direct_reply.h"
 #include "server/core/clients/names.h"
-#include "server/core/durability/turn_journal.h"
-#include "server/core/queues/dead_letter.h"
-#include "server/core/queues/home_queues.h"
 #include "server/frontends/amqp/message_frames.h"
 #include "server/frontends/amqp/methods/dispatch.h"
 #include "server/frontends/amqp/methods/reply.h"
@@ -162,15 +159,6 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
     return true;
   }
   note_settled(entries);
-  // What is rejected may have to be dead-lettered by its queue: nothing is answered before that
-  // queue's loop has written it, and its dead letter. A crash may still leave it in both queues if
-  // the letter has to be durable first; see joint_publish.cc.
-  std::set<std::uint16_t> loops;
-  if (kind == SettleMail::Kind::kReject) {
-    for (const auto& entry : entries) {
-      if (entry.store_key != 0) loops.insert(entry.queue.loop);
-    }
-  }
   Loop& loop = session_.loop();
   // First the consumers that waited for the global prefetch, in their turn; then the queue whose
   // message this was. But what goes back to its queue is the next that a consumer of it gets, and a
@@ -180,11 +168,8 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   if (!queue_first) update_global_pause();
   consumers_.settle(kind, entries);
   if (queue_first) update_global_pause();
-  if (kind != SettleMail::Kind::kAck && queues_of(loop).dead_letters().any_moving() &&
-      !store_is_full(loop)) {
-    loops.insert(loop.index());
-  }
-  if (!loops.empty()) session_.fence(loops, [] {});
+  if (kind != SettleMail::Kind::kAck)
+    session_.fence(consumers_.loops_to_await(kind, entries), [] {});
   return true;
 }
 

@@ -95,11 +95,14 @@ MaybeError read_modification(const Connection& connection, const wire::Value& an
   return std::nullopt;
 }
 
-void settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
-                         ClientConsumers::Entries& entries) {
+Connection::LoopSet settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
+                                        ClientConsumers::Entries& entries) {
   ClientConsumers& consumers = session.consumers();
-  if (!outcome.error && outcome.message_annotations.entries().empty())
-    return consumers.settle(settlement_of(session, outcome), entries);
+  const SettleMail::Kind kind = settlement_of(session, outcome);
+  if (!outcome.error && outcome.message_annotations.entries().empty()) {
+    consumers.settle(kind, entries);
+    return consumers.loops_to_await(kind, entries);
+  }
   queue::Amendment amendment;
   if (outcome.error) {
     amendment.edit = annotating_edit(session.connection(), reason_annotations(*outcome.error),
@@ -107,40 +110,45 @@ void settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
   } else if (auto error =
                  read_modification(session.connection(), outcome.message_annotations, &amendment)) {
     consumers.unacked().put_back(entries);
-    return session.fail(std::move(*error));
+    session.fail(std::move(*error));
+    return {};
   }
-  consumers.settle_amended(settlement_of(session, outcome), entries, amendment);
+  consumers.settle_amended(kind, entries, amendment);
+  return consumers.loops_to_await(kind, entries);
 }
 
-void settle_with_defaults(Session& session, const ClientConsumers::Entries& entries) {
+Connection::LoopSet settle_with_defaults(Session& session,
+                                         const ClientConsumers::Entries& entries) {
   std::map<ConsumerKey, ClientConsumers::Entries> by_consumer;
   for (const ClientConsumers::Entry& entry : entries) by_consumer[entry.consumer].push_back(entry);
+  Connection::LoopSet loops;
   for (auto& [key, of_link] : by_consumer) {
     const ConsumerLink* link = ConsumerLink::of(session.consumers(), key);
     const wire::DeliveryState released{.kind = OutcomeKind::kReleased};
-    settle_with_outcome(session, link == nullptr ? released : link->default_outcome(), of_link);
+    const wire::DeliveryState& outcome = link == nullptr ? released : link->default_outcome();
+    loops.merge(settle_with_outcome(session, outcome, of_link));
   }
+  return loops;
 }
 
 }  // namespace
 
-void apply_outcome(Session& session, std::uint64_t first_tag, std::uint64_t last_tag,
-                   const wire::DeliveryState& outcome) {
+Connection::LoopSet apply_outcome(Session& session, std::uint64_t first_tag, std::uint64_t last_tag,
+                                  const wire::DeliveryState& outcome) {
   // It is reused, so that a disposition allocates nothing.
   thread_local ClientConsumers::Entries entries;
   entries.clear();
   UnackedDeliveries& unacked = session.consumers().unacked();
   unacked.take_range(first_tag, last_tag, &entries);
-  if (entries.empty()) return;
+  if (entries.empty()) return {};
   const ConsumerLink* link = ConsumerLink::of(session.consumers(), entries.front().consumer);
   session.connection().note_settlement(unacked.size(), link == nullptr ? 0 : link->credit());
-  if (outcome.kind == OutcomeKind::kNone) {
-    settle_with_defaults(session, entries);
-  } else {
-    settle_with_outcome(session, outcome, entries);
-  }
+  Connection::LoopSet loops = outcome.kind == OutcomeKind::kNone
+                                  ? settle_with_defaults(session, entries)
+                                  : settle_with_outcome(session, outcome, entries);
   constexpr std::size_t kEntriesKept = 4096;
   if (entries.capacity() > kEntriesKept) entries = ClientConsumers::Entries();
+  return loops;
 }
 
 }  // namespace leveret::server::amqp10

@@ -6,8 +6,8 @@ from urllib.parse import quote
 
 import pytest
 from all_protocols import configuration, start_node  # noqa: F401
-from amqp10_wire import ACCEPTED, RELEASED, Ended, exchange_address
-from amqp_wire import ClosedByBroker
+from amqp10_wire import ACCEPTED, REJECTED, RELEASED, Ended, RawClient, composite, exchange_address, queue_address
+from amqp_wire import ClosedByBroker, settled
 from auth_mocks import serve
 from management import EVERYTHING, Api, eventually
 from mqtt_wire import DISCONNECT, PUBACK
@@ -42,6 +42,13 @@ class Amqp:
             return self.channel.wait("basic.cancel", timeout=60).name
         except ClosedByBroker as closed:
             return closed.method.reply_text
+
+    def reject(self, queues, count):
+        """Rejects `count` messages of each queue, and waits for an answer for which the broker asks no queue."""
+        for queue in queues:
+            self.channel.consume(queue)
+        self.channel.nack(self.channel.deliveries(count * len(queues))[-1].delivery_tag, multiple=True, requeue=False)
+        self.channel.call("confirm.select")
 
 
 class AmqpTransaction(Amqp):
@@ -81,6 +88,29 @@ class Amqp10WithoutTarget(Amqp10):
         return self.sender(None).send(body, address=address)
 
 
+class Amqp10Frames:
+    """It rejects many messages with one frame."""
+
+    def __init__(self, node):
+        self.raw = node.cleanup.enter_context(RawClient(node.daemon.address)).connect("app")
+
+    def reject(self, queues, count):
+        for handle, queue in enumerate(queues):
+            self.raw.attach_receiver(queue_address(queue), handle)
+            self.raw.flow(handle=handle, delivery_count=0, link_credit=count)
+        ids = [self.raw.expect("transfer").delivery_id for _ in range(count * len(queues))]
+        self.reject_range(ids[0], ids[-1])
+
+    def reject_range(self, first, last):
+        self.raw.settle(first, last, REJECTED, error=composite("error", condition="app:invalid")).begin(1)
+
+
+class Amqp10Unsettled(Amqp10Frames):
+    def reject_range(self, first, last):
+        self.raw.send("disposition", role=True, first=first, last=last, state=composite(REJECTED))
+        assert self.raw.expect("disposition").settled
+
+
 class Mqtt:
     FILTER = "t"
 
@@ -116,6 +146,15 @@ class Stomp:
     def await_end(self):
         return self.client.error().body.decode()
 
+    def reject(self, queues, count):
+        last_ids = []
+        for queue in queues:
+            self.client.subscribe("/amq/queue/" + queue, id=queue, ack="client", prefetch_count=count)
+            last_ids.append([self.client.message() for _ in range(count)][-1]["ack"])
+        for last in last_ids:
+            self.client.send("NACK", id=last, requeue="false")
+        self.client.call("BEGIN", transaction="x")
+
 
 class StompTransaction(Stomp):
     def publish(self, key, body="gone"):
@@ -133,6 +172,11 @@ class Http:
         while (status := self.api.send("POST", "exchanges/%2F/amq.topic/publish", request)[0]) == 503:
             time.sleep(0.02)
         return status == 200
+
+    def reject(self, queues, count):
+        request = {"count": count, "ackmode": "reject_requeue_false", "encoding": "auto", "truncate": 1}
+        for queue in queues:
+            self.api("POST", f"queues/%2F/{queue}/get", request)
 
 
 class Will:
@@ -256,6 +300,27 @@ def test_unacked_messages_are_listed_and_a_withdrawn_permission_ends_the_consume
     eventually(lambda: [held["user"] for path in paths for held in node.api("GET", path)] == ["app"])
     node.daemon.reload(configuration(**users(denied="read")), "configuration reloaded")
     assert client.await_end()
+
+
+@pytest.mark.parametrize(("queues", "arguments"), [
+    (["a"], {}), (["a", "b"], {}), (["a"], {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "full"})])
+@pytest.mark.parametrize("way", [Amqp, Amqp10Frames, Amqp10Unsettled, Stomp, Http])
+def test_a_rejection_survives_sigkill_after_the_next_answer(start_node, way, queues, arguments):
+    # Keeping this many bytes takes several syncs. At most one of two queues is on the client's event loop.
+    node, count = start_node(**users(), loops=4, discarded=True), 100
+    node.amqp().queue("full", durable=True, arguments={"x-max-length": 0, "x-overflow": "reject-publish"})
+    for queue in queues:
+        channel = node.amqp()
+        channel.queue(queue, durable=True, exclusive=False, auto_delete=False, arguments=arguments)
+        channel.call("confirm.select")
+        for _ in range(count):
+            channel.publish("", queue, bytes(60_000), delivery_mode=2)
+        settled(channel, count)
+    way(node).reject(queues, count)
+    node.api.kill_and_start()
+    channel = node.amqp()
+    assert [channel.ready(queue) for queue in queues] == [0] * len(queues)
+    assert channel.ready("leveret.discarded") == count * len(queues)
 
 
 def test_a_waiting_will_is_published_before_its_client_returns(start_node):
