@@ -103,6 +103,9 @@ class Ledger:
             self.newest_of_customer.clear()
             # A delayed exchange may forward a message again that the queue did not store.
             self.repeatable |= self.volatile & self.unordered
+            # No answer waits for the dead letter of a requeue, so the last attempt may be repeated.
+            limit = self.lowest_ever("delivery-limit")
+            self.delivery_counts = {number: count - (count > limit) for number, count in self.delivery_counts.items()}
 
     def possible_deaths(self, message):
         # The number of copies is unknown once messages may repeat. Ten is far more than a plan can cause.
