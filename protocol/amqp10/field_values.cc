@@ -59,7 +59,9 @@ std::optional<FieldValue> value_as_field(const Value& described, int depth, std:
       return integer_as_field('I', *value.integer(), 4, storage);
     case Type::kUlong:
     case Type::kLong:
-      if (!value.integer()) return std::nullopt;
+      // Half of all 64-bit hashes are too large, and deduplication and groups need them as keys.
+      if (!value.integer())
+        return FieldValue{'S', storage = std::to_string(*value.unsigned_integer())};
       return integer_as_field('l', *value.integer(), 8, storage);
     case Type::kFloat:
     case Type::kDouble:

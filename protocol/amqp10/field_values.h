@@ -10,11 +10,12 @@
 // Converts single values between AMQP 1.0 and the field tables of AMQP 0-9-1.
 namespace leveret::protocol::amqp10 {
 
-// Adds an entry to a table. Numbers keep their type, except that a ulong becomes a long.
+// Adds an entry to a table. Numbers keep their type, except that a ulong becomes a long, or from
+// 2^63 on a string of its decimal digits.
 // Strings, symbols, chars, UUIDs and (as in RabbitMQ) binaries become long strings, and a
 // timestamp is rounded down to seconds. Lists and arrays become arrays. Descriptors are dropped.
 // Returns false, and adds nothing, if the name exceeds 255 bytes or 0-9-1 cannot hold the value:
-// a decimal, a number that is not finite, a ulong from 2^63, or a time before 1970.
+// a decimal, a number that is not finite, or a time before 1970.
 // Such a value is omitted from a map, and is void in a list.
 bool add_field(FieldTableBuilder& table, std::string_view name, const Value& value);
 // The entries of a table, from those entries of a map whose keys are strings or symbols.

@@ -142,3 +142,13 @@ def test_requests_and_replies_cross_mqtt_and_stomp(start_daemon, connect, connec
         assert packet.properties == {"content_type": b"message/vnd.rabbitmq.amqp"}
         mqtt.publish("re/ply", packet.payload, **packet.properties)
         assert replies.receive().body == [1, 2]
+
+
+@pytest.mark.better
+@pytest.mark.parametrize("place", ["annotations", "properties"])
+def test_every_ulong_is_a_key_for_deduplication(channel, client, name, place):
+    address = queue_address(channel.queue(name(), arguments={"x-message-deduplication": True}))
+    sender, keys = client.sender(address), [-1, ulong(2**63 - 1), ulong(2**63), ulong(2**64 - 1)]
+    for key in keys * 2:
+        sender.send(**{place: {"x-deduplication-header": key}})
+    assert [getattr(it.message, place)["x-deduplication-header"] for it in client.receiver(address).drain(9)] == keys

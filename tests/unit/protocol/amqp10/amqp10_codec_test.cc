@@ -289,12 +289,12 @@ TEST(Amqp10FieldValues, TypesAreConvertedOrLeftOut) {
   };
   EXPECT_EQ(field(hex("54 ff")), "I-1");
   EXPECT_EQ(field(hex("0 44 53 ff")), "l255");
+  EXPECT_EQ(field(hex("80 80 0 0 0 0 0 0 0")), "S9223372036854775808");
   EXPECT_EQ(field(hex("83 0 0 0 0 0 0 7 cf")), "T1");
   EXPECT_EQ(field(hex("73 0 0 20 ac")), "S\u20ac");
   EXPECT_EQ(field(hex("98 0 1 2 3 4 5 6 7 8 9 a b c d e ff")),
             "Surn:uuid:00010203-0405-0607-0809-0a0b0c0d0eff");
-  for (const char* text :
-       {"80 80 0 0 0 0 0 0 0", "83 80 0 0 0 0 0 0 0", "72 7f c0 0 0", "74 0 0 0 0", "73 0 0 d8 0"})
+  for (const char* text : {"83 80 0 0 0 0 0 0 0", "72 7f c0 0 0", "74 0 0 0 0", "73 0 0 d8 0"})
     EXPECT_EQ(field(hex(text)), "none") << text;
 }
 
