@@ -3,7 +3,7 @@ import time
 
 import pytest
 from all_protocols import start_node  # noqa: F401
-from amqp10_wire import ACCEPTED, REJECTED, RELEASED, bare, composite, message, queue_address, refused
+from amqp10_wire import ACCEPTED, REJECTED, RELEASED, bare, composite, encode, frame, message, queue_address, refused
 from proton import symbol, timestamp
 
 # ruff: noqa: F811
@@ -268,3 +268,23 @@ def test_requests_stay_in_their_queue_while_the_session_window_is_closed(channel
 def test_a_publisher_cannot_schedule_a_message(connect10, declare):
     sender = connect10().sender(declare())
     assert [sender.send(annotations=retry_in(ms)) for ms in (HOUR_MS, 0)] == [REJECTED, ACCEPTED]
+
+
+def test_a_detach_loses_no_settled_message_behind_a_stored_request(channel, connect10, name):
+    raw = connect10.raw().connect()
+    requests, news = (channel.queue(name(), durable=True) for _ in range(2))
+    raw.attach_sender(None)
+    raw.expect("flow")
+    raw.attach_receiver(queue_address(requests), 1)
+    raw.flow(handle=1, delivery_count=0, link_credit=20)
+    payloads = [message(address=queue_address(requests), durable=True, reply_to="/queues/answers"),
+                message(address=queue_address(news))]
+    for number in range(20):
+        raw.attach_receiver(queue_address(news), 2, snd_settle_mode=1)
+        raw.flow(handle=2, delivery_count=0, link_credit=20, echo=True).expect("flow")
+        # With one write, the detach comes before the request's sync.
+        frames = [frame(encode(composite("transfer", handle=0, delivery_id=index, delivery_tag=b"")) + payload)
+                  for index, payload in enumerate(payloads, 2 * number)]
+        raw.write(b"".join(frames) + frame(encode(composite("detach", handle=2, closed=True)))).expect("detach")
+    raw.send("end").expect("end")
+    assert sum(it.kind == "transfer" and it.handle == 2 for it in raw.skipped) + channel.ready(news) == 20

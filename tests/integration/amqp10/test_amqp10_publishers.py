@@ -178,3 +178,19 @@ def test_while_the_auth_service_fails_an_unsettled_message_is_rejected_and_a_set
         eventually(lambda: len(service.requests) > asked)
         service.answer = lambda *_: "allow"
         assert channel.get_soon("q", timeout=60).body == body
+
+
+def test_a_blocked_publisher_that_has_left_frees_its_client_id(start_node, connect10):
+    node, sole = start_node(), ["sole-connection-for-container"]
+    channel = node.amqp()
+    raw = connect10.raw(node.daemon.address).connect(container_id="app", desired_capabilities=sole)
+    publisher(raw, keep(channel, "q"), snd_settle_mode=1)
+    node.daemon.reload(configuration(limits=FULL_DISK), "configuration reloaded")
+    assert raw.expect("flow").link_credit == 0
+    raw.write(transfers(range(520), message(), settled=True))
+    channel.await_ready("q", 512)
+    assert refused(node.amqp10, container="app", capabilities=sole).condition == "amqp:invalid-field"
+    raw.close()
+    # Any other blocked connection would stay for 60 seconds.
+    node.daemon.wait_log("the client has gone", timeout=30)
+    assert node.amqp10(container="app", capabilities=sole).receiver("/queues/q", 1).bodies(1) == [b""]
