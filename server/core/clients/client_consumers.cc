@@ -304,21 +304,22 @@ void ClientConsumers::settle_amended(Kind kind, const Entries& entries,
                  host.settle_amended(kind, seqs, amendment);
                });
   }
+  note_rejections(kind, entries);
 }
 
 // A crash may still leave a dead letter in both queues if it has to be durable in the new one
 // first; see joint_publish.cc.
-Connection::LoopSet ClientConsumers::loops_to_await(Kind kind, const Entries& entries) const {
-  Loop& loop = connection_.loop();
-  Connection::LoopSet loops;
-  if (kind == Kind::kAck || store_is_full(loop)) return loops;
+void ClientConsumers::note_rejections(Kind kind, const Entries& entries) const {
   if (kind == Kind::kReject) {
     for (const Entry& entry : entries) {
-      if (entry.store_key != 0) loops.insert(entry.queue.loop);
+      if (entry.store_key != 0) connection_.note_pending_rejection(entry.queue.loop);
     }
   }
-  if (queues_of(loop).dead_letters().any_moving()) loops.insert(loop.index());
-  return loops;
+  // A requeue may have reached a delivery limit.
+  const bool may_be_dead = kind == Kind::kReject || kind == Kind::kNack || kind == Kind::kFail;
+  const Loop& loop = connection_.loop();
+  if (may_be_dead && queues_of(loop).dead_letters().any_moving())
+    connection_.note_pending_rejection(loop.index());
 }
 
 void ClientConsumers::when_settled(const QueueId& queue, const std::function<void()>& then) {

@@ -131,13 +131,10 @@ class ClientConsumers {
   [[gnu::always_inline]] void settle(Kind kind, Entries& entries) {
     if (kind == Kind::kAck) counts_[Count::kAck] += entries.size();
     settle_deliveries(connection_.loop(), kind, entries);
+    if (kind != Kind::kAck) note_rejections(kind, entries);
   }
   // As settle(), for a requeue or a rejection that changes the messages.
   void settle_amended(Kind kind, const Entries& entries, const queue::Amendment& amendment) const;
-  // Call it after one of these two. It returns the loops that have yet to write a rejection or a
-  // dead letter. A fence() on them before the next request makes any later answer mean that the
-  // rejection survives SIGKILL. Acks need none, because the client's own loop writes them.
-  Connection::LoopSet loops_to_await(Kind kind, const Entries& entries) const;
   // Calls then() when the queue has handled the settlements so far, and their dead letters.
   void when_settled(const QueueId& queue, const std::function<void()>& then);
   // Requeues the deliveries of one cancelled consumer.
@@ -172,6 +169,7 @@ class ClientConsumers {
   void attach(const ReadableQueue& queue, ClientConsumer& consumer, std::uint16_t global_prefetch,
               Callback<ErrorResult> then);
   void emit(LifecycleEvent::Kind kind, const ClientConsumer& consumer) const;
+  void note_rejections(Kind kind, const Entries& entries) const;
   bool may_get(std::size_t held);
   // A negative timeout stands for the broker's default. Returns the timeout that applies.
   std::int64_t watch(ConsumerKey key, const QueueId& queue, AckWatch terms);

@@ -199,12 +199,19 @@ void Connection::ask_auth_service(const PermissionUnknown& unknown, PermissionRe
 void Connection::fence(const LoopSet& loops, const std::function<void()>& then) {
   loop_->assert_home();
   if (loops.empty()) return then();
+  for (const std::uint16_t index : loops) rejected_at_.erase(index);
   hold_input(Pause::kAnswer);
   const auto question = [](Loop& other, const Reply<Done>& reply) {
     queues_of(other).dead_letters().when_moved([&other, reply] { reply(other, {}); });
   };
   ask_each<Done>(*loop_, loops, question,
                  [id = id_, then](Loop& back, const auto&) { take_answer(back, id, then); });
+}
+
+void Connection::fence_rejections(const std::function<void()>& then) {
+  loop_->assert_home();
+  if (store_is_full(*loop_)) rejected_at_.clear();
+  fence(std::exchange(rejected_at_, {}), then);
 }
 
 void Connection::fence_returned(const LoopSet& loops, std::function<void()> then) {

@@ -177,6 +177,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void fence(const LoopSet& loops, const std::function<void()>& then);
   // As fence(), and also waits for deliveries that are on their way back to their queues.
   void fence_returned(const LoopSet& loops, std::function<void()> then);
+  // The client's own loop writes an ack, but the queue's loop writes a rejection, and later. A
+  // protocol calls fence_rejections() before a request that gets an answer. That answer then means
+  // that the rejections survive SIGKILL.
+  void note_pending_rejection(std::uint16_t queue_loop) { rejected_at_.insert(queue_loop); }
+  bool has_pending_rejections() const { return !rejected_at_.empty(); }
+  void fence_rejections(const std::function<void()>& then);
   // For a wait whose end only the protocol knows.
   void hold_input(Pause reason) { pauses_ |= static_cast<std::uint8_t>(reason); }
   void release_input(Pause reason);
@@ -242,6 +248,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::unique_ptr<std::string> unchecked_publish_;
   TransactionShare transaction_memory_;
   LoopSet returned_to_;  // since the last fence_returned()
+  LoopSet rejected_at_;  // since the last fence() on each
 };
 
 template <typename Result, typename Question, typename Then, typename Orphan>

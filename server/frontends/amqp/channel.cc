@@ -168,8 +168,7 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   if (!queue_first) update_global_pause();
   consumers_.settle(kind, entries);
   if (queue_first) update_global_pause();
-  if (kind != SettleMail::Kind::kAck)
-    session_.fence(consumers_.loops_to_await(kind, entries), [] {});
+  if (kind != SettleMail::Kind::kAck) session_.fence_rejections([] {});
   return true;
 }
 

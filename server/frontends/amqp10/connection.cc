@@ -11,6 +11,20 @@
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::amqp10 {
+namespace {
+
+// A consumer's usual frames do not wait, so that many rejections share one wait. A disposition
+// that wants an answer waits when it has been applied.
+bool waits_for_rejections(std::string_view frame_body) {
+  wire::Value performative;
+  if (wire::read_value(&frame_body, &performative) != wire::DecodeError::kNone) return false;
+  if (performative.descriptor() != wire::Descriptor::kFlow)
+    return performative.descriptor() != wire::Descriptor::kDisposition;
+  wire::Flow flow;
+  return wire::decode(performative, &flow) && (flow.echo || flow.drain);
+}
+
+}  // namespace
 
 Amqp10Connection::Amqp10Connection(const Predecessor& predecessor)
     : SocketConnection(predecessor) {}
@@ -37,6 +51,11 @@ bool Amqp10Connection::take_next(std::string_view* input) {
   wire::Frame frame;
   switch (wire::parse_frame(*input, agreement().incoming_frame_max, &frame)) {
     case wire::FrameStatus::kComplete:
+      if (has_pending_rejections() && waits_for_rejections(frame.body)) {
+        // The frame stays in the input.
+        fence_rejections([] {});
+        return true;
+      }
       if (!frame.body.empty() && !take_or_park(frame, input->substr(0, frame.size))) break;
       input->remove_prefix(frame.size);
       return true;

@@ -95,14 +95,11 @@ MaybeError read_modification(const Connection& connection, const wire::Value& an
   return std::nullopt;
 }
 
-Connection::LoopSet settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
-                                        ClientConsumers::Entries& entries) {
+void settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
+                         ClientConsumers::Entries& entries) {
   ClientConsumers& consumers = session.consumers();
-  const SettleMail::Kind kind = settlement_of(session, outcome);
-  if (!outcome.error && outcome.message_annotations.entries().empty()) {
-    consumers.settle(kind, entries);
-    return consumers.loops_to_await(kind, entries);
-  }
+  if (!outcome.error && outcome.message_annotations.entries().empty())
+    return consumers.settle(settlement_of(session, outcome), entries);
   queue::Amendment amendment;
   if (outcome.error) {
     amendment.edit = annotating_edit(session.connection(), reason_annotations(*outcome.error),
@@ -110,45 +107,40 @@ Connection::LoopSet settle_with_outcome(Session& session, const wire::DeliverySt
   } else if (auto error =
                  read_modification(session.connection(), outcome.message_annotations, &amendment)) {
     consumers.unacked().put_back(entries);
-    session.fail(std::move(*error));
-    return {};
+    return session.fail(std::move(*error));
   }
-  consumers.settle_amended(kind, entries, amendment);
-  return consumers.loops_to_await(kind, entries);
+  consumers.settle_amended(settlement_of(session, outcome), entries, amendment);
 }
 
-Connection::LoopSet settle_with_defaults(Session& session,
-                                         const ClientConsumers::Entries& entries) {
+void settle_with_defaults(Session& session, const ClientConsumers::Entries& entries) {
   std::map<ConsumerKey, ClientConsumers::Entries> by_consumer;
   for (const ClientConsumers::Entry& entry : entries) by_consumer[entry.consumer].push_back(entry);
-  Connection::LoopSet loops;
   for (auto& [key, of_link] : by_consumer) {
     const ConsumerLink* link = ConsumerLink::of(session.consumers(), key);
     const wire::DeliveryState released{.kind = OutcomeKind::kReleased};
-    const wire::DeliveryState& outcome = link == nullptr ? released : link->default_outcome();
-    loops.merge(settle_with_outcome(session, outcome, of_link));
+    settle_with_outcome(session, link == nullptr ? released : link->default_outcome(), of_link);
   }
-  return loops;
 }
 
 }  // namespace
 
-Connection::LoopSet apply_outcome(Session& session, std::uint64_t first_tag, std::uint64_t last_tag,
-                                  const wire::DeliveryState& outcome) {
+void apply_outcome(Session& session, std::uint64_t first_tag, std::uint64_t last_tag,
+                   const wire::DeliveryState& outcome) {
   // It is reused, so that a disposition allocates nothing.
   thread_local ClientConsumers::Entries entries;
   entries.clear();
   UnackedDeliveries& unacked = session.consumers().unacked();
   unacked.take_range(first_tag, last_tag, &entries);
-  if (entries.empty()) return {};
+  if (entries.empty()) return;
   const ConsumerLink* link = ConsumerLink::of(session.consumers(), entries.front().consumer);
   session.connection().note_settlement(unacked.size(), link == nullptr ? 0 : link->credit());
-  Connection::LoopSet loops = outcome.kind == OutcomeKind::kNone
-                                  ? settle_with_defaults(session, entries)
-                                  : settle_with_outcome(session, outcome, entries);
+  if (outcome.kind == OutcomeKind::kNone) {
+    settle_with_defaults(session, entries);
+  } else {
+    settle_with_outcome(session, outcome, entries);
+  }
   constexpr std::size_t kEntriesKept = 4096;
   if (entries.capacity() > kEntriesKept) entries = ClientConsumers::Entries();
-  return loops;
 }
 
 }  // namespace leveret::server::amqp10

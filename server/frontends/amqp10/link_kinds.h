@@ -21,8 +21,8 @@ std::shared_ptr<Link> make_publisher_link(Session& session, const wire::Attach& 
 
 // Applies the client's outcome to those entries of Session::consumers().unacked() whose tags are in
 // this inclusive range, which may be huge. The kind kNone means settled without an outcome, and
-// kReceived and kTransactional do not occur. Returns ClientConsumers::loops_to_await().
-Connection::LoopSet apply_outcome(Session& session, std::uint64_t first_tag, std::uint64_t last_tag,
-                                  const wire::DeliveryState& outcome);
+// kReceived and kTransactional do not occur. This may hold the input back.
+void apply_outcome(Session& session, std::uint64_t first_tag, std::uint64_t last_tag,
+                   const wire::DeliveryState& outcome);
 
 }  // namespace leveret::server::amqp10

@@ -161,14 +161,14 @@ void Session::on_disposition(const wire::Value& performative) {
   if (!disposition.settled && state.kind == Kind::kNone) return;
   const auto tags = output_.tags_of(disposition.first, last);
   if (!tags) return;
-  const Connection::LoopSet loops = apply_outcome(*this, tags->first, tags->second, state);
-  const auto answer = [this, first = disposition.first, until = disposition.last, kind = state.kind,
-                       is_wanted = !disposition.settled] {
-    if (is_wanted)
-      write(wire::Disposition{wire::Role::kSender, first, until, /*settled=*/true, {kind}});
+  apply_outcome(*this, tags->first, tags->second, state);
+  if (disposition.settled) return;
+  const auto answer = [this, first = disposition.first, until = disposition.last,
+                       kind = state.kind] {
+    write(wire::Disposition{wire::Role::kSender, first, until, /*settled=*/true, {kind}});
   };
-  // The direct call spares an accepted message the allocation of a callback.
-  loops.empty() ? answer() : connection_.fence(loops, answer);
+  if (connection_.has_pending_rejections()) return connection_.fence_rejections(answer);
+  answer();
 }
 
 void Session::on_detach(const wire::Value& performative) {

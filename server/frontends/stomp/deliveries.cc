@@ -83,11 +83,7 @@ Handled Deliveries::on_settlement(const wire::Frame& frame) {
   session_.note_settlement(session_.channel().unacked().size());
   session_.channel().settle(settlement.kind, settling_);
   if (settlement.kind == SettleMail::Kind::kAck) return session_.complete();
-  if (session_.wanted_receipt()) {
-    complete_after(settling_.front().queue);
-  } else {
-    session_.fence(session_.channel().loops_to_await(settlement.kind, settling_), [] {});
-  }
+  complete_after(settling_.front().queue);
   return Handled::kDone;
 }
 

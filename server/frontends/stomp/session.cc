@@ -70,6 +70,10 @@ wire::MaybeError StompSession::note_receipt(const wire::Frame& frame) {
 
 Handled StompSession::handle_frame(const wire::Frame& frame) {
   if (const auto error = note_receipt(frame)) return refuse(*error);
+  if (wanted_receipt_ && has_pending_rejections()) {
+    fence_rejections([] {});
+    return Handled::kRepeat;
+  }
   Handled handled = Handled::kRepeat;
   try_with_permissions([&] { handled = is_open() ? dispatch(frame) : handshake_.on_frame(frame); },
                        [] { return PermissionRetry(); });

@@ -105,6 +105,11 @@ class Amqp10Frames:
         self.raw.settle(first, last, REJECTED, error=composite("error", condition="app:invalid")).begin(1)
 
 
+class Amqp10Echo(Amqp10Frames):
+    def reject_range(self, first, last):
+        self.raw.settle(first, last, REJECTED).flow(echo=True).expect("flow")
+
+
 class Amqp10Unsettled(Amqp10Frames):
     def reject_range(self, first, last):
         self.raw.send("disposition", role=True, first=first, last=last, state=composite(REJECTED))
@@ -304,7 +309,7 @@ def test_unacked_messages_are_listed_and_a_withdrawn_permission_ends_the_consume
 
 @pytest.mark.parametrize(("queues", "arguments"), [
     (["a"], {}), (["a", "b"], {}), (["a"], {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "full"})])
-@pytest.mark.parametrize("way", [Amqp, Amqp10Frames, Amqp10Unsettled, Stomp, Http])
+@pytest.mark.parametrize("way", [Amqp, Amqp10Frames, Amqp10Echo, Amqp10Unsettled, Stomp, Http])
 def test_a_rejection_survives_sigkill_after_the_next_answer(start_node, way, queues, arguments):
     # Keeping this many bytes takes several syncs. At most one of two queues is on the client's event loop.
     node, count = start_node(**users(), loops=4, discarded=True), 100
