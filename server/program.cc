@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <fmt/ranges.h>
 #include <spdlog/spdlog.h>
 #include <string>
 #include <sys/resource.h>

@@ -1,6 +1,7 @@
 #include "server/services.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <functional>
 #include <utility>
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
+#include <cstdlib>
 #include <cstring>
 
 namespace leveret::queue::store {
@@ -20,6 +22,11 @@ bool DiskError::used_up() const {
 
 bool DiskError::shut_out() const {
   return code == EACCES || code == EPERM || code == EROFS || used_up();
+}
+
+void throw_exception_from_error(const DiskError& error, const boost::source_location&) {
+  std::fprintf(stderr, "DiskResult: assertion failed: unchecked error: %s\n", error.what.c_str());
+  std::abort();
 }
 
 DiskError disk_error(std::string_view action, std::string_view name, int code) {

@@ -40,6 +40,9 @@ struct DiskError {
 
 DiskError disk_error(std::string_view action, std::string_view name, int code);
 
+// Boost calls this when code takes the value of a failed DiskResult. That is a bug, so it aborts.
+[[noreturn]] void throw_exception_from_error(const DiskError& error, const boost::source_location&);
+
 template <typename T>
 using DiskResult = boost::system::result<T, DiskError>;
 // Empty: it worked.

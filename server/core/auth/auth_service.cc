@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstddef>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <utility>
 
 #include "protocol/base/words.h"

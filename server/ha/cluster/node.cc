@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "queue/store/record.h"
 #include "server/ha/cluster/founding.h"

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstring>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <utility>
 
 #include "config/model/discard_reasons.h"

@@ -1,6 +1,7 @@
 #include "server/management/ui/serve.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <string>
 
 #include "protocol/base/words.h"

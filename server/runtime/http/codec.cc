@@ -12,6 +12,7 @@
 #include <boost/algorithm/string/predicate.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/status.hpp>
+#include <boost/version.hpp>
 
 #include "protocol/base/words.h"
 
@@ -96,6 +97,10 @@ class HttpReader<Message>::Parser final
     std::string& joined = message_.headers[lower_case(std::string_view(name))];
     joined.append(joined.empty() ? "" : ", ").append(value);
   }
+#if BOOST_VERSION >= 109000
+  // Earlier versions pass trailer fields to on_field_impl().
+  void on_trailer_field_impl(beast_http::field, Text, Text, Error&) override {}
+#endif
   void on_header_impl(Error& error) override {
     head_done_ = true;
     if (!authority_.empty()) message_.headers["host"] = authority_;

@@ -48,7 +48,7 @@ TlsTransport::TlsTransport(std::unique_ptr<TcpTransport> socket,
   }
   SSL_set_connect_state(ssl_);
   if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_), server_name.c_str()) == 1) return;
-  SSL_set1_host(ssl_, server_name.c_str());
+  X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl_), server_name.c_str(), 0);
   SSL_set_tlsext_host_name(ssl_, server_name.c_str());
 }
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <cctype>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "config/rabbitmq/rabbitmq_definitions.h"
 #include "config/yaml/yaml_arguments.h"

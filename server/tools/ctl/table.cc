@@ -1,6 +1,7 @@
 #include "server/tools/ctl/table.h"
 
 #include <algorithm>
+#include <fmt/ranges.h>
 
 #include <boost/algorithm/string/replace.hpp>
 

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <utility>
 
 #include "server/tools/ctl/commands/groups.h"

@@ -1,5 +1,6 @@
 #include <cstdint>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <string>
 #include <utility>
 #include <vector>

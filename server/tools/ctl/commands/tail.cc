@@ -1,7 +1,9 @@
 #include <chrono>
 #include <cstdio>
+#include <ctime>
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <thread>
 
 #include "protocol/base/words.h"
@@ -17,7 +19,10 @@ namespace {
 constexpr std::chrono::milliseconds kTailPollInterval{250};
 
 std::string tail_time(std::int64_t wall_ms) {
-  return fmt::format("{:%T}.{:03}", fmt::localtime(wall_ms / 1000), wall_ms % 1000);
+  const std::time_t seconds = wall_ms / 1000;
+  std::tm local{};
+  localtime_r(&seconds, &local);
+  return fmt::format("{:%T}.{:03}", local, wall_ms % 1000);
 }
 
 std::string tail_destinations(const JsonFields& message) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <fmt/ranges.h>
 
 #include "protocol/base/words.h"
 #include "server/tools/ctl/table.h"

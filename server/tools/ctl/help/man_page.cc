@@ -1,4 +1,5 @@
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "protocol/base/words.h"
 #include "server/tools/ctl/help/help.h"

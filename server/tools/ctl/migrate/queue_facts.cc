@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <utility>
 
 #include "protocol/base/words.h"

@@ -1,6 +1,7 @@
 #include "server/tools/ctl/rabbitmqadmin/request.h"
 
 #include <array>
+#include <fmt/ranges.h>
 #include <vector>
 
 #include "protocol/base/words.h"

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdio>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <set>
 #include <span>
 #include <string_view>

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <fmt/ranges.h>
 #include <utility>
 
 #include "protocol/base/words.h"

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <fmt/ranges.h>
 #include <utility>
 
 #include "protocol/base/words.h"

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <fmt/ranges.h>
 #include <string_view>
 #include <tuple>
 
