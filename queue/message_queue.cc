@@ -56,9 +56,8 @@ bool MessageQueue::would_overflow(std::uint64_t count, std::uint64_t body_bytes)
   return !ready_.front_holds(delivered, excess);
 }
 
-MessageQueue::PublishResult MessageQueue::publish(const MessageRef& message, MonotonicMs now,
-                                                  bool unwritten, Effects* effects,
-                                                  bool past_limits) {
+PublishResult MessageQueue::publish(const MessageRef& message, MonotonicMs now, bool unwritten,
+                                    Effects* effects, bool past_limits) {
   Entry entry;
   entry.message = message;
   entry.published_at = now;
@@ -355,8 +354,8 @@ bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
   return false;
 }
 
-std::optional<MessageQueue::Got> MessageQueue::get(bool no_ack, MonotonicMs now, Effects* effects,
-                                                   std::uint32_t frame_max) {
+std::optional<Got> MessageQueue::get(bool no_ack, MonotonicMs now, Effects* effects,
+                                     std::uint32_t frame_max) {
   last_used_ = now;
   expire(now, effects);
   if (settings_.paused) return std::nullopt;

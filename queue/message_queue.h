@@ -16,6 +16,7 @@
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
 #include "queue/amendment.h"
+#include "queue/command_types.h"
 #include "queue/consumer_set.h"
 #include "queue/counted_allocator.h"
 #include "queue/deadlines.h"
@@ -29,52 +30,13 @@
 #include "queue/message.h"
 #include "queue/page.h"
 #include "queue/paged_messages.h"
+#include "queue/queue_counts.h"
 #include "queue/queue_options.h"
 #include "queue/ready_list.h"
 #include "queue/selection/selection.h"
 #include "queue/sparse_seq_set.h"
 
 namespace leveret::queue {
-
-struct QueueCounts {
-  std::uint64_t ready = 0;
-  std::uint64_t unacked = 0;
-  std::uint64_t consumers = 0;
-  std::uint64_t ready_bytes = 0;  // bodies
-  std::uint64_t unacked_bytes = 0;
-  std::uint64_t paged = 0;           // of those ready, in pages only
-  std::uint64_t dead = 0;            // kept until they can be dead-lettered; not ready, not unacked
-  std::uint64_t waiting = 0;         // see MessageQueue::set_waiting()
-  bool awaits_disk = false;          // see held_deaths.h
-  bool waiting_awaits_disk = false;  // the waiting messages cannot move, because the disk is full
-  std::uint64_t waiting_bytes = 0;
-};
-
-// Messages that have died, by what became of them (dropped, passed on, kept until they are passed
-// on) and by DeadLetterReason.
-using Deaths = std::array<std::array<std::uint64_t, 4>, 3>;
-
-// What has entered and left a queue since its creation or the broker's start. The difference is
-// what the queue holds: ready and unacked messages, and kept dead letters.
-struct QueueBalance {
-  std::uint64_t entered = 0;       // with recovered messages and duplicates, without refused ones
-  std::uint64_t acknowledged = 0;  // also delivered without an ack, or moved to another queue
-  std::uint64_t dead_lettered = 0;
-  std::uint64_t discarded = 0;
-};
-
-// The messages of a queue that the store does not keep across a restart.
-struct TransientCounts {
-  std::uint64_t messages = 0;
-  std::uint64_t bytes = 0;  // as memory_of() counts them; an estimate for those in pages
-};
-
-// How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
-enum class ReturnKind : std::uint8_t {
-  kFailed,       // basic.reject, or a closed channel or connection
-  kReturned,     // basic.nack, basic.recover, or the outcome released
-  kUnprocessed,  // as kReturned, but no type of queue raises the delivery count
-};
 
 // One queue: ready and unacked messages, consumers and their credit, expiry and limits.
 //
@@ -84,9 +46,6 @@ enum class ReturnKind : std::uint8_t {
 // and a ready message returns to its place in that order when it is requeued.
 class MessageQueue {
  public:
-  // kDuplicate: the queue has a message with its deduplication value, so it does not take another.
-  enum class PublishResult : std::uint8_t { kAccepted, kRejected, kDuplicate };
-
   MessageQueue(const QueueOptions& options, MonotonicMs now);
   ~MessageQueue();
   MessageQueue(const MessageQueue&) = delete;
@@ -170,15 +129,6 @@ class MessageQueue {
   // The owner must then call pump(), and repeat the calls of ready_to_get() that returned false.
   bool take_wake_up() { return selection_ && selection_->take_wake_up(); }
 
-  struct Got {
-    MessageSeq seq;
-    MessageRef message;
-    bool redelivered = false;
-    std::uint32_t delivery_count = 0;
-    std::uint64_t ready_left = 0;
-    bool appended = false;
-    bool withheld = false;  // its header does not fit frame_max: it stays first in the queue
-  };
   // False: the next message is on its way from the disk, or must first be marked as delivered; ask
   // again after page_loaded() or mark_durable().
   bool ready_to_get(MonotonicMs now, Effects* effects);
@@ -225,29 +175,12 @@ class MessageQueue {
   std::uint64_t too_costly_under(MessageSeq seq);
 
   // Shows ready messages in the order of delivery, and changes nothing: message_queue_look.cc.
-  struct Cursor {
-    std::size_t levels_done = 0;
-    MessageSeq after;
-    std::optional<MessageSeq> last;  // of the first look; only a page may show later ones
-  };
-  // Without entries and page it is the end.
-  struct Look {
-    std::vector<Entry> entries;
-    // The next messages are those of this stored page behind `after`: read it, and ask
-    // still_ready().
-    const Page* page = nullptr;
-    MessageSeq after;
-  };
   // Up to `most` entries, or one page. Moves *cursor behind them.
   Look look(Cursor* cursor, std::size_t most) const;
   std::vector<Entry> still_ready(PageNumber number, MessageSeq after,
                                  std::vector<LoadedMessage> messages) const;
   // The seqs of the unacked messages and the kept dead letters, in no order.
   std::vector<MessageSeq> held_seqs() const;
-  struct HeldEntry {
-    Entry entry;
-    bool is_dead = false;  // It waits to be dead-lettered. Otherwise a client has it unacked.
-  };
   // Returns nothing if the message is no longer among held_seqs().
   std::optional<HeldEntry> look_at_held(MessageSeq seq) const;
   // Drops a message that a look has shown, wherever it is now. False: it is not ready any more.
@@ -279,13 +212,6 @@ class MessageQueue {
   // does not apply to the ready messages in purge(), clear_for_deletion() and purge_pages().
   void set_kept_reasons(config::DiscardReasons reasons) { kept_reasons_ = reasons; }
   bool keeps(DiscardReason reason) const { return kept_reasons_[index_of(reason)]; }
-  // A purge in several steps, of the ready messages up to `last`.
-  struct Purge {
-    DiscardReason reason = DiscardReason::kPurged;
-    MessageSeq last;
-    std::uint64_t count = 0;  // dropped so far
-  };
-  enum class PurgeState : std::uint8_t { kFinished, kUnfinished, kAwaitsPage };
   // Drops about `bytes` of messages, in the order of delivery.
   PurgeState purge_some(Purge* purge, std::uint64_t bytes, Effects* effects);
   // Drops pages without reading them, but not the newest ones that hold `spared_bytes`.

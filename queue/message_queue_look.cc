@@ -21,7 +21,7 @@ void hide_retry_times(std::vector<Entry>* entries) {
 
 }  // namespace
 
-MessageQueue::Look MessageQueue::look(Cursor* cursor, std::size_t most) const {
+Look MessageQueue::look(Cursor* cursor, std::size_t most) const {
   if (!cursor->last) cursor->last = MessageSeq(last_seq_);
   const std::uint64_t end = cursor->last->value + 1;
   Look seen;
@@ -92,7 +92,7 @@ std::vector<MessageSeq> MessageQueue::held_seqs() const {
   return seqs;
 }
 
-std::optional<MessageQueue::HeldEntry> MessageQueue::look_at_held(MessageSeq seq) const {
+std::optional<HeldEntry> MessageQueue::look_at_held(MessageSeq seq) const {
   HeldEntry held;
   if (const auto at = unacked_.find(seq.value); at != unacked_.end()) {
     held = {at->second.entry, at->second.consumer == HeldDeaths::kHolder};

@@ -67,8 +67,7 @@ void MessageQueue::purge_pages(Purge* purge, std::uint64_t spared_bytes, Effects
   if (selection_ && dropped > 0) selection_->sweep();
 }
 
-MessageQueue::PurgeState MessageQueue::purge_some(Purge* purge, std::uint64_t bytes,
-                                                  Effects* effects) {
+PurgeState MessageQueue::purge_some(Purge* purge, std::uint64_t bytes, Effects* effects) {
   for (std::size_t level = ready_.levels(); level-- > 0;) {
     while (paged_.locate(level, 0).seq <= purge->last.value) {
       if (bytes == 0) return PurgeState::kUnfinished;

@@ -14,6 +14,7 @@
 #include "queue/delivery_mark.h"
 #include "queue/effects.h"
 #include "queue/paged_messages.h"
+#include "queue/queue_counts.h"
 #include "queue/ready_list.h"
 #include "queue/selection/delivery_pace.h"
 #include "queue/selection/eviction.h"
@@ -25,25 +26,6 @@
 namespace leveret::queue {
 
 class FairDelivery;
-
-// Why ready messages are not delivered.
-struct SelectionCounts {
-  std::uint64_t delayed = 0;    // Messages that wait for their retry.
-  std::uint64_t groups = 0;     // Groups that have a message which a scan has reached.
-  std::uint64_t unmatched = 0;  // At least so many messages match no consumer.
-  // How often a rule has exceeded the work limit. Such a message counts as not matching.
-  std::uint64_t too_costly = 0;
-  std::uint64_t ungrouped = 0;           // Messages that had no key, since group_by was set.
-  std::uint64_t auto_ack_consumers = 0;  // Counted only if the queue limits its groups.
-  bool is_paced = false;                 // The delivery rate allows no delivery at the moment.
-  bool has_free_group = false;           // Groups take turns, and one may be below its limit.
-};
-
-// The group in which the most messages are known to wait.
-struct BlockedGroup {
-  std::string name;
-  std::uint64_t waiting = 0;  // Behind its head, as far as scans have come.
-};
 
 // Chooses the next message of a queue that has selective consumers, message groups, delayed
 // retries or a delivery rate. README.md in this folder explains the design.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "protocol/base/assert.h"
+#include "queue/message_queue.h"
 
 namespace leveret::queue::store {
 
@@ -31,6 +32,15 @@ std::vector<QueueKey> AttachedQueues::durable_or_paged() const {
     if (is_durable(key) || paged_.contains(key)) found.push_back(key);
   }
   return found;
+}
+
+void AttachedQueues::for_each_stored_page(const std::function<void(QueueKey, const Page&)>& visit) {
+  update_paged();
+  for (const QueueKey key : paged_) {
+    find(key)->core().for_each_page([&](const Page& page) {
+      if (page.stored) visit(key, page);
+    });
+  }
 }
 
 void AttachedQueues::update_paged() {

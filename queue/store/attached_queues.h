@@ -1,14 +1,20 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <utility>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 
-#include "queue/message_queue.h"
+#include "queue/effects.h"
+#include "queue/page.h"
 #include "queue/store/record_batch.h"
+
+namespace leveret::queue {
+class MessageQueue;
+}
 
 namespace leveret::queue::store {
 
@@ -57,16 +63,8 @@ class AttachedQueues {
   // The queue has stored a page. Without a key: some durable queue is being restored with pages.
   void note_pages(QueueKey key) { paged_.insert(key); }
   void note_pages() { has_unlisted_pages_ = true; }
-  // Calls visit(QueueKey, const Page&) for each stored page. Queues without pages cost nothing.
-  template <typename Visit>
-  void for_each_stored_page(Visit visit) {
-    update_paged();
-    for (const QueueKey key : paged_) {
-      find(key)->core().for_each_page([&](const Page& page) {
-        if (page.stored) visit(key, page);
-      });
-    }
-  }
+  // Queues without pages cost nothing.
+  void for_each_stored_page(const std::function<void(QueueKey, const Page&)>& visit);
 
   // One message more, or `count` fewer, need that journal file. 0 is no file.
   void need(std::uint32_t file) {

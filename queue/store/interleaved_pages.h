@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "queue/message_queue.h"
+#include "queue/paged_messages.h"
 #include "queue/store/segments.h"
 
 namespace leveret::queue::store {

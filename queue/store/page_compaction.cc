@@ -6,6 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "queue/message_queue.h"
+
 namespace leveret::queue::store {
 namespace {
 

@@ -5,6 +5,8 @@
 #include <optional>
 #include <thread>
 
+#include "queue/message_queue.h"
+
 namespace leveret::queue::store {
 namespace {
 

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "queue/paged_messages.h"
 #include "queue/store/attached_queues.h"
 #include "queue/store/store_parts.h"
 

@@ -10,7 +10,7 @@
 
 #include "protocol/base/clock.h"
 #include "queue/effects.h"
-#include "queue/message_queue.h"
+#include "queue/paged_messages.h"
 #include "queue/store/attached_queues.h"
 #include "queue/store/held_records.h"
 #include "queue/store/journal.h"

@@ -7,7 +7,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "queue/message_queue.h"
+#include "queue/paged_messages.h"
 #include "queue/store/disk.h"
 #include "queue/store/journal.h"
 #include "queue/store/record_reader.h"

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "protocol/base/assert.h"
+#include "queue/message_queue.h"
 #include "queue/store/queue_state.h"
 
 namespace leveret::queue::store {

@@ -191,7 +191,7 @@ PublishResult BlockingClient::publish(PublishRequest request) {
   });
 }
 
-std::optional<queue::MessageQueue::Got> BlockingClient::get(const std::string& queue) {
+std::optional<queue::Got> BlockingClient::get(const std::string& queue) {
   const auto operation = [queue](RequestConnection& connection, const auto& then) {
     connection.get(queue, then);
   };

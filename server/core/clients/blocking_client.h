@@ -8,6 +8,7 @@
 #include <stdexcept>
 #include <string>
 
+#include "queue/command_types.h"
 #include "server/core/clients/client_context.h"
 #include "server/runtime/loop/loop.h"
 
@@ -66,7 +67,7 @@ class BlockingClient {
   // Returns when the message is confirmed or refused.
   PublishResult publish(PublishRequest request);
   // Empty: the queue has no message. All calls must name the same queue.
-  std::optional<queue::MessageQueue::Got> get(const std::string& queue);
+  std::optional<queue::Got> get(const std::string& queue);
   // Settles all messages of get(). Nothing else can be called afterwards.
   void settle_and_close(SettleMail::Kind kind);
 

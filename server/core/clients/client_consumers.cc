@@ -261,7 +261,7 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
     host->touch();
     host->get({terms.no_ack, terms.frame_max,
                [reply, terms, key = host->store_key(),
-                timeout_ms = host->ack_timeout_ms()](std::optional<queue::MessageQueue::Got> got) {
+                timeout_ms = host->ack_timeout_ms()](std::optional<queue::Got> got) {
                  if (got && got->withheld)
                    return reply({{header_too_large_error(*got->message, terms.frame_max)}});
                  reply({{std::nullopt, std::move(got)}, key, timeout_ms});
@@ -271,7 +271,7 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
                    then = std::move(then)](const Answer& answer) {
     if (!answer.error && !answer.got) ++counts_[Count::kGetEmpty];
     if (!answer.got) return then(answer);
-    const queue::MessageQueue::Got& got = *answer.got;
+    const queue::Got& got = *answer.got;
     Loop& loop = connection_.loop();
     if (client.vhost()->routes->tables().tracing) {
       trace_delivery(loop, client.vhost_name(), client.traced_as(channel_.value), got.message,

@@ -33,7 +33,7 @@ struct ClientConsumer : ConsumerState, Receiver {
 
 struct GetResult {
   ErrorResult error;
-  std::optional<queue::MessageQueue::Got> got = {};  // empty: there is no message
+  std::optional<queue::Got> got = {};  // empty: there is no message
   std::uint64_t delivery_tag = 0;
 };
 

@@ -54,11 +54,11 @@ SessionQueue::SessionQueue(Loop& loop, const QueueId& id)
     : loop_(&loop), host_(queues_of(loop).find(id)) {}
 
 bool SessionQueue::has_ready(MessageSeq seq) const {
-  queue::MessageQueue::Cursor cursor;
+  queue::Cursor cursor;
   for (std::size_t level = 0;; ++level) {
     cursor.levels_done = level;
     cursor.after = MessageSeq(seq.value - 1);
-    const queue::MessageQueue::Look seen = host_->core().look(&cursor, 1);
+    const queue::Look seen = host_->core().look(&cursor, 1);
     if (seen.page != nullptr && seen.page->alive.contains(seq.value)) return true;
     if (std::ranges::find(seen.entries, seq, &queue::Entry::seq) != seen.entries.end()) return true;
     // A look that finds nothing has gone through all lower priorities, too.
@@ -67,7 +67,7 @@ bool SessionQueue::has_ready(MessageSeq seq) const {
 }
 
 std::vector<queue::Entry> SessionQueue::ready_after(MessageSeq seq) const {
-  queue::MessageQueue::Cursor cursor;
+  queue::Cursor cursor;
   cursor.after = seq;
   return host_->core().look(&cursor, last_seq().value - seq.value).entries;
 }

@@ -9,6 +9,8 @@
 #include "server/core/control/mqtt_session_listener.h"
 #include "server/core/control/mqtt_sessions.h"
 #include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/queue_host.h"
+#include "server/core/queues/receiver.h"
 
 // What the client layer offers for MQTT sessions, together with the requests and the names of the
 // last three headers. Everything here is used on the connection's loop.

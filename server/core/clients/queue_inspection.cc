@@ -21,7 +21,7 @@ void inspect_queue(Connection& connection, const ReadableQueue& queue,
 }
 
 void browse_queue(const Connection& connection, const ReadableQueue& queue,
-                  const queue::MessageQueue::Cursor& cursor, std::size_t most,
+                  const queue::Cursor& cursor, std::size_t most,
                   Callback<std::optional<BrowsedBatch>> then) {
   using Found = std::optional<BrowsedBatch>;
   const auto question = [id = queue.id(), cursor, most](Loop& home, const Reply<Found>& reply) {

@@ -24,7 +24,7 @@ void inspect_queue(Connection& connection, const ReadableQueue& queue,
 // See browse_batch(). The connection goes on with its input, and must stay on its loop. then() runs
 // there later, even if the connection has ended.
 void browse_queue(const Connection& connection, const ReadableQueue& queue,
-                  const queue::MessageQueue::Cursor& cursor, std::size_t most,
+                  const queue::Cursor& cursor, std::size_t most,
                   Callback<std::optional<BrowsedBatch>> then);
 // Adds the units of a WorkBudget to *work. Empty: the rule exceeds the work limit for a message.
 std::optional<bool> test_browsed(const Connection& connection, const config::rule::Expression& rule,

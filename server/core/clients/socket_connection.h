@@ -13,6 +13,7 @@
 #include "server/core/clients/socket_reader.h"
 #include "server/core/clients/socket_watchdog.h"
 #include "server/core/clients/waiting_input.h"
+#include "server/core/queues/receiver.h"
 
 namespace leveret::server {
 

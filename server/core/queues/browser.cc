@@ -49,11 +49,11 @@ bool has_room_for(const QueueHost& host, const queue::Message& message) {
 
 }  // namespace
 
-void browse_batch(Loop& home, const QueueId& queue, queue::MessageQueue::Cursor cursor,
-                  std::size_t most, const std::function<void(std::optional<BrowsedBatch>)>& then) {
+void browse_batch(Loop& home, const QueueId& queue, queue::Cursor cursor, std::size_t most,
+                  const std::function<void(std::optional<BrowsedBatch>)>& then) {
   QueueHost* host = queues_of(home).find(queue);
   if (host == nullptr) return then(std::nullopt);
-  queue::MessageQueue::Look seen = host->core().look(&cursor, most);
+  queue::Look seen = host->core().look(&cursor, most);
   const bool is_end = seen.page == nullptr && seen.entries.empty();
   const auto answer = [then, cursor, is_end](std::vector<queue::Entry> entries) {
     std::erase_if(entries, [&](const queue::Entry& entry) { return entry.seq > *cursor.last; });
@@ -65,8 +65,8 @@ void browse_batch(Loop& home, const QueueId& queue, queue::MessageQueue::Cursor 
     QueueHost* same = queues_of(home).find(queue);
     if (same == nullptr) return then(std::nullopt);
     // If the page is no longer the next thing, its messages may have moved during the read.
-    const queue::MessageQueue::Cursor before{cursor.levels_done, after, cursor.last};
-    queue::MessageQueue::Cursor again = before;
+    const queue::Cursor before{cursor.levels_done, after, cursor.last};
+    queue::Cursor again = before;
     const queue::Page* next = same->core().look(&again, 1).page;
     if (next == nullptr || next->number != page) return then(BrowsedBatch{{}, before});
     answer(same->core().still_ready(page, after, std::move(loaded)));
@@ -136,7 +136,7 @@ std::vector<queue::Entry> QueueBrowser::next_of_stream() {
   return entries;
 }
 
-std::vector<queue::MessageQueue::HeldEntry> QueueBrowser::next_held() {
+std::vector<queue::HeldEntry> QueueBrowser::next_held() {
   // The unacked messages of a stream are still in its log.
   if (stream_end_) return {};
   if (!held_after_) held_after_ = MessageSeq();
@@ -149,7 +149,7 @@ std::vector<queue::MessageQueue::HeldEntry> QueueBrowser::next_held() {
                   [this](MessageSeq seq) { return seq <= *held_after_ || seq > *cursor_.last; });
     std::sort(held_left_->rbegin(), held_left_->rend());
   }
-  std::vector<queue::MessageQueue::HeldEntry> entries;
+  std::vector<queue::HeldEntry> entries;
   while (entries.empty() && !held_left_->empty()) {
     with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
       for (std::size_t i = 0; i < kBrowseBatch && !held_left_->empty(); ++i) {

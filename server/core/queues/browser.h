@@ -9,20 +9,21 @@
 #include <string>
 #include <vector>
 
-#include "queue/message_queue.h"
+#include "config/model/arguments.h"
+#include "queue/command_types.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
 
 struct BrowsedBatch {
   std::vector<queue::Entry> entries;  // They have one priority. There may be none before the end.
-  queue::MessageQueue::Cursor next;
+  queue::Cursor next;
   bool is_end = false;
 };
 // One step through the ready messages of a queue that is not a stream: up to `most` of them, or one
 // page. then() runs on `home`, the queue's loop, at once or later. Empty: the queue is gone.
-void browse_batch(Loop& home, const QueueId& queue, queue::MessageQueue::Cursor cursor,
-                  std::size_t most, const std::function<void(std::optional<BrowsedBatch>)>& then);
+void browse_batch(Loop& home, const QueueId& queue, queue::Cursor cursor, std::size_t most,
+                  const std::function<void(std::optional<BrowsedBatch>)>& then);
 
 // Walks through the ready messages of a queue, those on the disk included, without delivering or
 // marking any. For a thread that may block; the queue's loop gives it a moment for each batch.
@@ -38,7 +39,7 @@ class QueueBrowser {
   void seek(std::uint64_t offset) { offset_ = offset; }
   // The next unacked messages and kept dead letters, by seq. Empty: there are no more.
   // REQUIRES: next() or continue_at() was called.
-  std::vector<queue::MessageQueue::HeldEntry> next_held();
+  std::vector<queue::HeldEntry> next_held();
 
   // Lets another browser of the same queue go on where this one has stopped. Any values are safe.
   struct Bookmark {
@@ -62,7 +63,7 @@ class QueueBrowser {
 
   Loop& home_;
   const QueueId queue_;
-  queue::MessageQueue::Cursor cursor_;
+  queue::Cursor cursor_;
   std::uint64_t offset_ = 0;
   std::optional<std::uint64_t> stream_end_;           // at the first call
   std::optional<MessageSeq> held_after_;              // set once the ready messages are done

@@ -30,8 +30,7 @@ void GetRequests::abandon() {
   for (const Request& request : std::exchange(waiting_, {})) request.answer(std::nullopt);
 }
 
-bool GetRequests::take_first_fitting(const Request& request,
-                                     std::optional<queue::MessageQueue::Got>* got,
+bool GetRequests::take_first_fitting(const Request& request, std::optional<queue::Got>* got,
                                      queue::Effects* effects) {
   // Every request looks at the skipped messages again.
   constexpr std::size_t kSkippedMax = 100;
@@ -55,7 +54,7 @@ bool GetRequests::take_first_fitting(const Request& request,
 bool GetRequests::try_answer(const Request& request) {
   if (queues_of(loop_).lease_expired() || host_.is_draining()) return false;
   EffectsLease effects(loop_);
-  std::optional<queue::MessageQueue::Got> got;
+  std::optional<queue::Got> got;
   if (!take_first_fitting(request, &got, effects.get())) {
     host_.execute(*effects);
     return false;

@@ -5,7 +5,8 @@
 #include <list>
 #include <optional>
 
-#include "queue/message_queue.h"
+#include "queue/command_types.h"
+#include "queue/effects.h"
 
 namespace leveret::server {
 
@@ -19,7 +20,7 @@ class QueueHost;
 class GetRequests {
  public:
   // The argument is empty if the queue has no message or no longer exists.
-  using Answer = std::function<void(std::optional<queue::MessageQueue::Got>)>;
+  using Answer = std::function<void(std::optional<queue::Got>)>;
   struct Request {
     bool no_ack;
     std::uint32_t frame_max;
@@ -41,7 +42,7 @@ class GetRequests {
   bool try_answer(const Request& request);
   // Skips messages whose properties exceed the client's frame_max. *got is a withheld message if
   // there are only such messages. Returns false if the request has to wait.
-  bool take_first_fitting(const Request& request, std::optional<queue::MessageQueue::Got>* got,
+  bool take_first_fitting(const Request& request, std::optional<queue::Got>* got,
                           queue::Effects* effects);
 
   Loop& loop_;

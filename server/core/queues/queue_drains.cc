@@ -48,7 +48,7 @@ void QueueDrains::take_rest(QueueHost& host, const std::string& user) {
   loop_.assert_home();
   constexpr MonotonicMs kRememberedMs = 30'000;
   if (!can_keep(host)) return keeper_.count_not_kept(host.counts().ready);
-  queue::MessageQueue::Purge rest{DiscardReason::kQueueDeleted, MessageSeq(host.core().last_seq())};
+  queue::Purge rest{DiscardReason::kQueueDeleted, MessageSeq(host.core().last_seq())};
   skip_pages(host, &rest, 0);
   EffectsLease effects(loop_);
   host.core().drop_unsettled(effects.get());
@@ -73,8 +73,7 @@ void QueueDrains::execute_for(const std::string& user, QueueHost& host, queue::E
   user_.clear();
 }
 
-void QueueDrains::skip_pages(QueueHost& host, queue::MessageQueue::Purge* purge,
-                             std::uint64_t spared_bytes) {
+void QueueDrains::skip_pages(QueueHost& host, queue::Purge* purge, std::uint64_t spared_bytes) {
   const std::uint64_t before = purge->count;
   EffectsLease effects(loop_);
   host.core().purge_pages(purge, spared_bytes, effects.get());
@@ -112,7 +111,7 @@ bool QueueDrains::is_due() const {
 }
 
 bool QueueDrains::advance(Drain& drain, QueueHost& host) {
-  using enum queue::MessageQueue::PurgeState;
+  using enum queue::PurgeState;
   constexpr std::uint64_t kDrainStepBytes = std::uint64_t{512} * 1024;
   EffectsLease effects(loop_);
   const auto state = host.core().purge_some(&drain.purge, kDrainStepBytes, effects.get());

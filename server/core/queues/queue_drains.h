@@ -7,7 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "queue/message_queue.h"
+#include "queue/command_types.h"
+#include "queue/effects.h"
 #include "server/core/queues/discarded_message.h"
 
 namespace leveret::server {
@@ -49,7 +50,7 @@ class QueueDrains {
  private:
   struct Drain {
     QueueId queue;
-    queue::MessageQueue::Purge purge;
+    queue::Purge purge;
     std::string user;
     Then then;
     int rounds_left = 0;  // for the messages that arrive during a deletion
@@ -59,7 +60,7 @@ class QueueDrains {
 
   // Returns true if the drain is complete.
   bool advance(Drain& drain, QueueHost& host);
-  void skip_pages(QueueHost& host, queue::MessageQueue::Purge* purge, std::uint64_t spared_bytes);
+  void skip_pages(QueueHost& host, queue::Purge* purge, std::uint64_t spared_bytes);
   void finish(const Drain& drain, QueueHost* host);
 
   Loop& loop_;

@@ -159,7 +159,7 @@ std::uint64_t QueueHost::remove(std::span<const queue::Entry> shown, bool moved,
 
 template <typename Command>
 bool QueueHost::enqueue(const queue::Message& message, Command command) {
-  using Result = queue::MessageQueue::PublishResult;
+  using Result = queue::PublishResult;
   statistics_.count(Count::kPublish);
   if (settings().delays) return publish_delayed(message);
   if (deletion_) [[unlikely]]
@@ -197,7 +197,7 @@ bool QueueHost::publish_delayed(const queue::Message& message) {
   const auto result = core_.publish(held, loop_.now(), effects.get());
   execute(*effects);
   if (record.close()) store_of(loop_).note_appended();
-  return result == queue::MessageQueue::PublishResult::kAccepted;
+  return result == queue::PublishResult::kAccepted;
 }
 
 bool QueueHost::publish_held_unwritten(const queue::MessageRef& held) {
@@ -206,7 +206,7 @@ bool QueueHost::publish_held_unwritten(const queue::MessageRef& held) {
   EffectsLease effects(loop_);
   const auto result = core_.publish_unwritten(held, loop_.now(), effects.get());
   execute(*effects);
-  return result == queue::MessageQueue::PublishResult::kAccepted;
+  return result == queue::PublishResult::kAccepted;
 }
 
 bool QueueHost::relay(const protocol::WholePublish& publish) {

@@ -9,8 +9,10 @@
 #include <optional>
 #include <string>
 
+#include "config/model/arguments.h"
 #include "exchange/content/costly_rule.h"
-#include "queue/message_queue.h"
+#include "protocol/base/ids.h"
+#include "queue/queue_counts.h"
 #include "server/core/counters/flow_counts.h"
 #include "server/core/counters/series.h"
 

@@ -5,7 +5,9 @@
 #include <deque>
 #include <memory>
 
-#include "queue/message_queue.h"
+#include "queue/effects.h"
+#include "queue/paged_messages.h"
+#include "queue/queue_counts.h"
 #include "queue/stream/readers.h"
 
 namespace leveret::server {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "queue/message_queue.h"
+#include "queue/queue_counts.h"
 #include "server/runtime/loop/ask.h"
 
 // A leader that stops in order appends its transient messages to the journal, under the sequence

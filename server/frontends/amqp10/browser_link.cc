@@ -170,8 +170,8 @@ class BrowserLink final : public OutgoingLink {
   std::optional<ReadableQueue> queue_;
   std::shared_ptr<const config::rule::Expression> rule_;
   std::vector<Amqp10Details::Filter> filters_;
-  std::vector<queue::Entry> batch_;     // the next one is last
-  queue::MessageQueue::Cursor cursor_;  // behind the batch
+  std::vector<queue::Entry> batch_;  // the next one is last
+  queue::Cursor cursor_;             // behind the batch
   bool sends_settled_ = true;
   bool is_waiting_ = false;  // for a look or a timer
   bool is_at_end_ = false;

@@ -43,8 +43,7 @@ HttpResponse publish_message(Call& call) {
   return call.object([&](JsonWriter& out) { out.field("routed", result.routed); });
 }
 
-void write_fetched(JsonWriter& out, const queue::MessageQueue::Got& got,
-                   const PayloadFormat& format) {
+void write_fetched(JsonWriter& out, const queue::Got& got, const PayloadFormat& format) {
   const queue::Message& message = *got.message;
   out.field("exchange", message.exchange()).field("routing_key", message.routing_key());
   out.field("redelivered", got.redelivered).field("message_count", got.ready_left);

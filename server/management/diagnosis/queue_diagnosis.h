@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "queue/queue_counts.h"
 #include "server/management/diagnosis/finding.h"
 #include "server/management/diagnosis/queue_losses.h"
 #include "server/management/statistics/history.h"

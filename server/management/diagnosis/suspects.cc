@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "server/core/durability/lost_and_found.h"
+#include "server/core/queues/queue_host.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 #include "server/management/statistics/totals.h"
 

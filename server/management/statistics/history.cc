@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "server/core/queues/queue_host.h"
 #include "server/management/statistics/totals.h"
 #include "server/runtime/process/log_area.h"
 

@@ -12,6 +12,8 @@
 // a thread that may block.
 namespace leveret::server {
 
+class QueueHost;
+
 // The first three run on the object's loop while the calling thread waits, so they may use its
 // variables, but must not block or throw. Each may be null.
 struct ObjectVisitors {

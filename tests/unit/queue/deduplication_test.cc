@@ -15,7 +15,7 @@
 namespace leveret::queue::test {
 namespace {
 
-using Result = MessageQueue::PublishResult;
+using Result = PublishResult;
 
 MessageRef message_with(std::string_view value, bool persistent = false,
                         std::int64_t expiration_ms = -1) {

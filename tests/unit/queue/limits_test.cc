@@ -216,7 +216,7 @@ TEST(RejectPublish, MessagesThatWaitForTheStoreAndNotForAConsumerDoNotCount) {
     const auto result =
         q.queue().publish_unwritten(make_message(name, {.persistent = true}), q.now(), q.effects());
     q.collect();
-    return result == MessageQueue::PublishResult::kAccepted;
+    return result == PublishResult::kAccepted;
   };
   q.consume("c1", {.prefetch = 2});
   q.consume("c2", {.prefetch = 1});
@@ -238,8 +238,7 @@ TEST(RejectPublish, MessagesThatWaitForTheStoreCountWithTheirOwnSizes) {
     });
     const auto publish = [&q](std::size_t size) {
       const MessageRef message = make_message("m", {.size = size, .persistent = true});
-      return q.queue().publish_unwritten(message, q.now(), q.effects()) ==
-             MessageQueue::PublishResult::kAccepted;
+      return q.queue().publish_unwritten(message, q.now(), q.effects()) == PublishResult::kAccepted;
     };
     q.consume("c", {.prefetch = 1});
     ASSERT_TRUE(publish(first) && publish(100 - first));

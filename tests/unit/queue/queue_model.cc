@@ -136,8 +136,8 @@ void QueueModel::gone(const Message& message, const char* reason) {
   if (message.appended) said_.push_back("settle " + numbered(message.seq));
 }
 
-MessageQueue::PublishResult QueueModel::publish(Message message, MonotonicMs now) {
-  using Result = MessageQueue::PublishResult;
+PublishResult QueueModel::publish(Message message, MonotonicMs now) {
+  using Result = PublishResult;
   if (settings_.overflow != config::Overflow::kDropHead) {
     const std::size_t before = ready_.size();
     ready_.push_back(message);

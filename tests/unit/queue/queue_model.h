@@ -47,7 +47,7 @@ class QueueModel {
 
   QueueModel(const QueueOptions& options, MonotonicMs now);
 
-  MessageQueue::PublishResult publish(Message message, MonotonicMs now);
+  PublishResult publish(Message message, MonotonicMs now);
   std::uint64_t add_consumer(const ConsumerSpec& spec, MonotonicMs now);
   void remove_consumer(std::uint64_t id, MonotonicMs now);
   void pause(std::uint64_t id, bool paused);

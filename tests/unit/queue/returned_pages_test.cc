@@ -36,7 +36,7 @@ class ReturnedPages : public testing::Test {
     serve();
     return taken;
   }
-  MessageQueue::Got get() {
+  Got get() {
     while (!queue_.ready_to_get(0, &effects_)) {
       serve();
       disk_.finish_read(0, &effects_);
@@ -60,7 +60,7 @@ TEST_F(ReturnedPages, WhatADeadConsumerHeldLeavesMemoryAndComesBackAsItWas) {
   page_out();
   EXPECT_GT(queue_.counts().paged, kMessages - 10);
   for (std::uint64_t seq = 1; seq <= kMessages; ++seq) {
-    const MessageQueue::Got got = get();
+    const Got got = get();
     EXPECT_EQ(got.seq, MessageSeq(seq));
     EXPECT_EQ(got.redelivered, seq != kMessages);
     EXPECT_EQ(got.delivery_count, seq != kMessages ? 1u : 0u);

@@ -97,13 +97,13 @@ MessageSeq Script::seq_of(std::string_view name) const {
 
 void Script::publish(std::string_view name, const Content& content) {
   const auto result = queue_.publish(make_message(name, content), now_, &effects_);
-  EXPECT_EQ(result, MessageQueue::PublishResult::kAccepted) << name;
+  EXPECT_EQ(result, PublishResult::kAccepted) << name;
   collect();
 }
 
 void Script::publish_refused(std::string_view name, const Content& content) {
   const auto result = queue_.publish(make_message(name, content), now_, &effects_);
-  EXPECT_EQ(result, MessageQueue::PublishResult::kRejected) << name;
+  EXPECT_EQ(result, PublishResult::kRejected) << name;
   collect();
 }
 

@@ -504,9 +504,9 @@ class SelectionRun {
 
   std::vector<std::uint64_t> browse() {
     std::vector<std::uint64_t> seqs;
-    MessageQueue::Cursor cursor;
+    Cursor cursor;
     while (true) {
-      MessageQueue::Look look = queue_.look(&cursor, 4);
+      Look look = queue_.look(&cursor, 4);
       if (look.page != nullptr) {
         const PageNumber number = look.page->number;
         look.entries = queue_.still_ready(number, look.after, disk_.read(number));

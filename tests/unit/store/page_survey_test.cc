@@ -77,9 +77,9 @@ class PageSurvey : public QueueStoreTest {
   }
   // As a move through the HTTP API does.
   void remove_all_readable() {
-    MessageQueue::Cursor cursor;
+    Cursor cursor;
     while (true) {
-      MessageQueue::Look seen = core().look(&cursor, 10);
+      Look seen = core().look(&cursor, 10);
       if (seen.page == nullptr && seen.entries.empty()) return;
       if (seen.page != nullptr) {
         seen.entries =

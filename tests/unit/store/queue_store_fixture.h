@@ -6,6 +6,7 @@
 #include <string>
 
 #include "disk_words.h"
+#include "queue/message_queue.h"
 #include "store_rig.h"
 #include "store_words.h"
 

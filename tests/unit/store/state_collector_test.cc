@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "queue/message_queue.h"
 #include "queue_store_fixture.h"
 
 namespace leveret::queue::store {

@@ -192,7 +192,7 @@ class Model {
     List& list = lists_[queue.id];
     const std::uint64_t ready = core.counts().ready;
     core.set_kept_reasons(config::DiscardReasons().set());
-    MessageQueue::Purge steps{DiscardReason::kPurged, MessageSeq(core.last_seq())};
+    Purge steps{DiscardReason::kPurged, MessageSeq(core.last_seq())};
     publish({queue.id}, 0);
     Effects skipped;
     core.purge_pages(&steps, std::uint64_t{10} * bytes, &skipped);
@@ -201,7 +201,7 @@ class Model {
     std::uint64_t previous = 0;
     for (bool is_finished = false; !is_finished; rig_->settle_down()) {
       Effects effects;
-      is_finished = core.purge_some(&steps, bytes, &effects) == MessageQueue::PurgeState::kFinished;
+      is_finished = core.purge_some(&steps, bytes, &effects) == PurgeState::kFinished;
       for (const Effect& effect : effects) {
         if (effect.kind != Effect::Kind::kDiscard) continue;
         RC_ASSERT(effect.seq.value > previous);

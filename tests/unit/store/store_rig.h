@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "fake_disk.h"
+#include "queue/message_queue.h"
 #include "queue/store/store.h"
 #include "tests/sim/manual_worker.h"
 #include "tests/sim/sim_clock.h"

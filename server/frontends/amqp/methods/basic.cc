@@ -41,7 +41,7 @@ void on_qos(Channel& channel, std::string_view args) {
 void reply_got(Channel& channel, const GetResult& result) {
   if (result.error) return channel.fail(*result.error);
   if (!result.got) return channel.reply(protocol::BasicGetEmpty{});
-  const queue::MessageQueue::Got& got = *result.got;
+  const queue::Got& got = *result.got;
   channel.reply(protocol::BasicGetOk{.delivery_tag = result.delivery_tag,
                                      .redelivered = got.redelivered,
                                      .exchange = got.message->exchange(),

@@ -1,0 +1,68 @@
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "protocol/base/ids.h"
+#include "queue/discard.h"
+#include "queue/entry.h"
+#include "queue/message.h"
+#include "queue/page.h"
+
+// The arguments and results of MessageQueue's commands.
+namespace leveret::queue {
+
+// kDuplicate: the queue has a message with its deduplication value, so it does not take another.
+enum class PublishResult : std::uint8_t { kAccepted, kRejected, kDuplicate };
+
+// How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
+enum class ReturnKind : std::uint8_t {
+  kFailed,       // basic.reject, or a closed channel or connection
+  kReturned,     // basic.nack, basic.recover, or the outcome released
+  kUnprocessed,  // as kReturned, but no type of queue raises the delivery count
+};
+
+// The result of a basic.get.
+struct Got {
+  MessageSeq seq;
+  MessageRef message;
+  bool redelivered = false;
+  std::uint32_t delivery_count = 0;
+  std::uint64_t ready_left = 0;
+  bool appended = false;
+  bool withheld = false;  // its header does not fit frame_max: it stays first in the queue
+};
+
+// Where the next MessageQueue::look() continues.
+struct Cursor {
+  std::size_t levels_done = 0;
+  MessageSeq after;
+  std::optional<MessageSeq> last;  // of the first look; only a page may show later ones
+};
+
+// Without entries and page it is the end.
+struct Look {
+  std::vector<Entry> entries;
+  // The next messages are those of this stored page behind `after`: read it, and ask
+  // still_ready().
+  const Page* page = nullptr;
+  MessageSeq after;
+};
+
+// An unacked message or a kept dead letter.
+struct HeldEntry {
+  Entry entry;
+  bool is_dead = false;  // It waits to be dead-lettered. Otherwise a client has it unacked.
+};
+
+// A purge in several steps, of the ready messages up to `last`.
+struct Purge {
+  DiscardReason reason = DiscardReason::kPurged;
+  MessageSeq last;
+  std::uint64_t count = 0;  // dropped so far
+};
+enum class PurgeState : std::uint8_t { kFinished, kUnfinished, kAwaitsPage };
+
+}  // namespace leveret::queue
