@@ -11,7 +11,7 @@ int (*harness)(const std::uint8_t*, std::size_t) = nullptr;
 
 }  // namespace
 
-// CMakeLists.txt renames the entry point of fuzz_NAME.cc to leveret_fuzz_NAME.
+// The entry point of fuzz_NAME.cc is leveret_fuzz_NAME.
 extern "C" int LLVMFuzzerInitialize(int*, char***) {
   const char* name = std::getenv("LEVERET_FUZZER");
   const std::string symbol = std::string("leveret_fuzz_") + (name != nullptr ? name : "");

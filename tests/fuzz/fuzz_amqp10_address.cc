@@ -5,9 +5,11 @@
 #include "protocol/amqp10/address.h"
 #include "protocol/base/assert.h"
 
+namespace fuzz_amqp10_address {
+
 using namespace leveret::protocol::amqp10;
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_amqp10_address(const std::uint8_t* data, std::size_t size) {
   const auto address = parse_address({reinterpret_cast<const char*>(data), size});
   if (!address || address->kind == Address::Kind::kBySubject || address->exchange == "amq.default")
     return 0;
@@ -15,3 +17,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   LEVERET_ASSERT(again && again->exchange == address->exchange && again->key == address->key);
   return 0;
 }
+
+}  // namespace fuzz_amqp10_address

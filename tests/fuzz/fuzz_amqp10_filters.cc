@@ -10,10 +10,12 @@
 #include "protocol/base/assert.h"
 #include "server/frontends/amqp10/source_filters.h"
 
+namespace fuzz_amqp10_filters {
+
 using namespace leveret;
 namespace wire = protocol::amqp10;
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_amqp10_filters(const std::uint8_t* data, std::size_t size) {
   std::string_view input(reinterpret_cast<const char*>(data), size);
   wire::Value set;
   if (wire::read_value(&input, &set) != wire::DecodeError::kNone) return 0;
@@ -40,3 +42,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   holds(*rule, fields);
   return 0;
 }
+
+}  // namespace fuzz_amqp10_filters

@@ -8,6 +8,8 @@
 #include "protocol/amqp10/performatives.h"
 #include "protocol/base/assert.h"
 
+namespace fuzz_amqp10_frame {
+
 namespace {
 
 using namespace leveret::protocol::amqp10;
@@ -65,7 +67,7 @@ void check_values(std::string_view bytes) {
 }  // namespace
 
 // The input is read as a sequence of frames, and as a sequence of values.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_amqp10_frame(const std::uint8_t* data, std::size_t size) {
   std::string_view input(reinterpret_cast<const char*>(data), size);
   check_values(input);
   for (Frame frame; parse_frame(input, 4096, &frame) == FrameStatus::kComplete;) {
@@ -74,3 +76,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_amqp10_frame

@@ -8,10 +8,15 @@
 #include "protocol/amqp10/outgoing_message.h"
 #include "protocol/limits.h"
 
+namespace fuzz_amqp10_message {
+
 // An accepted message is delivered with its own bare message and footer. Whatever a 0-9-1 client
 // publishes is delivered as a valid message. No stored trailer makes a delivery crash.
 
-namespace leveret::protocol::amqp10 {
+using namespace leveret;
+using namespace leveret::protocol;
+using namespace leveret::protocol::amqp10;
+
 namespace {
 
 std::string bare_message_of(const Sections& sections) {
@@ -54,9 +59,10 @@ void fuzz_message(std::string_view input) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol::amqp10
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  leveret::protocol::amqp10::fuzz_message({reinterpret_cast<const char*>(data), size});
+extern "C" int leveret_fuzz_amqp10_message(const std::uint8_t* data, std::size_t size) {
+  fuzz_message({reinterpret_cast<const char*>(data), size});
   return 0;
 }
+
+}  // namespace fuzz_amqp10_message

@@ -8,6 +8,8 @@
 #include "protocol/base/assert.h"
 #include "server/ha/backup/archive.h"
 
+namespace fuzz_backup_archive {
+
 namespace {
 
 using namespace leveret::backup;
@@ -53,7 +55,7 @@ std::string archive_of_lines(std::string_view input) {
 
 // The input is read as an archive, and as a list of records. The result must not depend on how the
 // bytes arrive. A valid archive must be refused after it is cut or a bit is flipped.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_backup_archive(const std::uint8_t* data, std::size_t size) {
   const std::string input(reinterpret_cast<const char*>(data), size);
   for (std::string archive : {input, archive_of_lines(input)}) {
     const auto whole = read_in_pieces(archive, archive.size());
@@ -68,3 +70,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_backup_archive

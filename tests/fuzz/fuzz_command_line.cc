@@ -15,7 +15,9 @@
 #include "server/tools/ctl/rabbitmqadmin/syntaxes.h"
 #include "server/tools/ctl/terminal.h"
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+namespace fuzz_command_line {
+
+extern "C" int leveret_fuzz_command_line(const std::uint8_t* data, std::size_t size) {
   using namespace leveret::ctl;
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   const auto accept_refusal = [](const auto& parse) {
@@ -38,3 +40,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   });
   return 0;
 }
+
+}  // namespace fuzz_command_line

@@ -7,9 +7,11 @@
 #include "exchange/content/compressed_body.h"
 #include "protocol/base/assert.h"
 
+namespace fuzz_compressed_body {
+
 using namespace leveret;
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_compressed_body(const std::uint8_t* data, std::size_t size) {
   using Result = exchange::CompressedBody::Result;
   constexpr std::size_t kBytesMax = 100'000;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
@@ -27,3 +29,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                  used.decompress(input, text.size() - 1, budget) == Result::kTooLarge);
   return 0;
 }
+
+}  // namespace fuzz_compressed_body

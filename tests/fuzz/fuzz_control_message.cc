@@ -7,9 +7,11 @@
 #include "protocol/base/assert.h"
 #include "tests/unit/exchange/router_rig.h"
 
+namespace fuzz_control_message {
+
 using namespace leveret::exchange;
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_control_message(const std::uint8_t* data, std::size_t size) {
   std::istringstream input(std::string(reinterpret_cast<const char*>(data), size));
   RouterRig rig(static_cast<leveret::config::Conflict>(size % 4));
   std::uint32_t next_queue = 10;
@@ -28,3 +30,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_control_message

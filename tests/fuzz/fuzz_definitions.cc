@@ -7,8 +7,10 @@
 #include "protocol/base/assert.h"
 #include "server/management/api/import.h"
 
+namespace fuzz_definitions {
+
 // A file is refused or planned, and what it brings has no orphan and can be exported as JSON.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_definitions(const std::uint8_t* data, std::size_t size) {
   using namespace leveret;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   config::Catalog catalog;
@@ -32,3 +34,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_definitions

@@ -8,7 +8,9 @@
 #include "server/links/federation/bound_from.h"
 #include "server/links/federation/received_from.h"
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+namespace fuzz_federation_hops {
+
+extern "C" int leveret_fuzz_federation_hops(const std::uint8_t* data, std::size_t size) {
   using namespace leveret;
   const std::string table(reinterpret_cast<const char*>(data), size);
   if (protocol::validate_table(table) != protocol::TableError::kNone) return 0;
@@ -25,3 +27,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                  protocol::WireError::kNone);
   return 0;
 }
+
+}  // namespace fuzz_federation_hops

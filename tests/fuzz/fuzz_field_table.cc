@@ -6,6 +6,8 @@
 #include "protocol/base/assert.h"
 #include "protocol/field_table.h"
 
+namespace fuzz_field_table {
+
 // A table's entries. A valid table comes back byte for byte when it is rebuilt value by value; an
 // invalid one can be iterated without harm.
 namespace {
@@ -43,7 +45,7 @@ std::string rebuilt(FieldTable table) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_field_table(const std::uint8_t* data, std::size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
   const FieldTable table(bytes);
   if (validate_table(bytes) == TableError::kNone) {
@@ -53,3 +55,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const auto& entry : table) LEVERET_ASSERT(entry.name.size() <= 255);
   return 0;
 }
+
+}  // namespace fuzz_field_table

@@ -6,6 +6,8 @@
 #include "protocol/connection_fsm.h"
 #include "protocol/whole_publish.h"
 
+namespace fuzz_frame_parser {
+
 // A whole connection fed with any bytes. The first octet picks how they are split; the server says
 // yes to everything, or fails every fourth channel method.
 namespace {
@@ -42,7 +44,7 @@ void answer(const ConnectionStep& step, ConnectionFsm& fsm, Buffer& out) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_frame_parser(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   ConnectionFsm fsm{ServerOffer{}};
   Buffer out;
@@ -67,3 +69,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_frame_parser

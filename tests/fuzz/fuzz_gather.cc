@@ -14,6 +14,8 @@
 #include "protocol/utf8.h"
 #include "server/core/gather/gather_table.h"
 
+namespace fuzz_gather {
+
 namespace {
 
 using namespace leveret;
@@ -61,7 +63,7 @@ void run_gather(FieldTable headers, std::string_view body) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_gather(const std::uint8_t* data, std::size_t size) {
   std::string_view rest(reinterpret_cast<const char*>(data), size);
   if (const auto address = parse_gather_address(rest))
     LEVERET_ASSERT(rest.find(address->token.data(), 0, address->token.size()) != rest.npos);
@@ -76,3 +78,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   run_gather(FieldTable(headers.bytes()), rest);
   return 0;
 }
+
+}  // namespace fuzz_gather

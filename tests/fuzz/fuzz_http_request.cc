@@ -5,8 +5,10 @@
 #include "protocol/base/assert.h"
 #include "server/runtime/http/codec.h"
 
+namespace fuzz_http_request {
+
 // A request keeps to the limit, and is the same however its bytes are cut up.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_http_request(const std::uint8_t* data, std::size_t size) {
   using namespace leveret;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   using Reader = server::HttpReader<server::HttpRequest>;
@@ -28,3 +30,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   LEVERET_ASSERT(one.path == other.path && one.query == other.query && one.body == other.body);
   return 0;
 }
+
+}  // namespace fuzz_http_request

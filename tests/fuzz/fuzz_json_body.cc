@@ -9,9 +9,11 @@
 #include "exchange/content/json_body.h"
 #include "protocol/base/assert.h"
 
+namespace fuzz_json_body {
+
 using namespace leveret;
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_json_body(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   std::string error;
   static const auto paths = config::rule::parse(
@@ -42,3 +44,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_json_body

@@ -11,6 +11,8 @@
 #include "protocol/field_table.h"
 #include "server/runtime/json/parser.h"
 
+namespace fuzz_json_table {
+
 namespace {
 
 using leveret::protocol::FieldValue;
@@ -40,7 +42,7 @@ bool same(const boost::json::value& json, const FieldValue& value) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_json_table(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   boost::system::error_code error;
   const boost::json::value tree = boost::json::parse(text, error);
@@ -54,3 +56,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   LEVERET_ASSERT(!error && same(tree, {'F', table}));
   return 0;
 }
+
+}  // namespace fuzz_json_table

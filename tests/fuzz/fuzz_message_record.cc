@@ -7,6 +7,8 @@
 #include "queue/store/message_record.h"
 #include "queue/store/record_batch.h"
 
+namespace fuzz_message_record {
+
 // Any payload of a message's record, and any image: none, or a message whose parts lie within it.
 
 namespace {
@@ -30,7 +32,7 @@ void touch(const Message& message) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_message_record(const std::uint8_t* data, std::size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   if (const MessageRef message = Message::restore(input, true, 0, -1)) touch(*message);
   std::vector<SettleRun> runs;
@@ -50,3 +52,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (again.image != record.image || again.targets.size() != record.targets.size()) std::abort();
   return 0;
 }
+
+}  // namespace fuzz_message_record

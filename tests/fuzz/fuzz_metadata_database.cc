@@ -13,6 +13,8 @@
 #include "config/metadata/metadata_recovery.h"
 #include "config/metadata/metadata_salvage.h"
 
+namespace fuzz_metadata_database {
+
 namespace {
 
 using namespace leveret::config;
@@ -70,7 +72,7 @@ void write_files(std::string_view data, const std::string& sound, const std::str
 }  // namespace
 
 // Any bytes as the one copy that is left: the store opens, and finds itself in order the next time.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_metadata_database(const std::uint8_t* data, std::size_t size) {
   static const std::string directory = make_directory();
   static const std::string sound = sound_file(directory);
   const std::string_view input(reinterpret_cast<const char*>(data), size);
@@ -95,3 +97,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (again.take_stored().queues.empty()) std::abort();
   return 0;
 }
+
+}  // namespace fuzz_metadata_database

@@ -7,6 +7,8 @@
 #include "protocol/methods.h"
 #include "protocol/properties.h"
 
+namespace fuzz_method_decoder {
+
 // Two octets pick a method, the rest are its arguments. What decodes must come back from its own
 // encoding; with an id that no method has, the bytes are properties.
 namespace {
@@ -42,7 +44,7 @@ void round_trip_properties(std::string_view bytes) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_method_decoder(const std::uint8_t* data, std::size_t size) {
   if (size < 2) return 0;
   const std::string_view args(reinterpret_cast<const char*>(data) + 2, size - 2);
   for_each_method([&](auto method) {
@@ -52,3 +54,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (method_kind(data[0], data[1]) == MethodKind::kUnknown) round_trip_properties(args);
   return 0;
 }
+
+}  // namespace fuzz_method_decoder

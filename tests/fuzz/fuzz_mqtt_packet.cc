@@ -6,6 +6,8 @@
 #include "protocol/mqtt/encoder.h"
 #include "protocol/mqtt/topics.h"
 
+namespace fuzz_mqtt_packet {
+
 // A stream of MQTT packets. The first octet picks the version until a CONNECT sets it.
 namespace {
 
@@ -64,7 +66,7 @@ void decode(const Frame& frame, Version* version) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_mqtt_packet(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   auto version = static_cast<Version>(3 + data[0] % 3);
   std::string_view input(reinterpret_cast<const char*>(data) + 1, size - 1);
@@ -74,3 +76,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_mqtt_packet

@@ -11,6 +11,8 @@
 #include "server/ha/replication/messages.h"
 #include "server/ha/replication/operation.h"
 
+namespace fuzz_peer_message {
+
 namespace {
 
 using namespace leveret::replication;
@@ -34,7 +36,7 @@ void check_as_each(std::string_view fields) {
 
 // The input as all that another node may send or a replica stores: what is understood is written
 // back as the same, and no operation names a file outside of the directory.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_peer_message(const std::uint8_t* data, std::size_t size) {
   namespace cluster = leveret::cluster;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   check_as_each<ListRequest, Listing, BlockRequest, Block, Pull, Pulled, StoredCheckpoint,
@@ -49,3 +51,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     LEVERET_ASSERT(operation.name.find('/') == input.npos);
   return 0;
 }
+
+}  // namespace fuzz_peer_message

@@ -5,8 +5,10 @@
 #include "protocol/base/assert.h"
 #include "server/runtime/net/proxy_header.h"
 
+namespace fuzz_proxy_header {
+
 // A whole header needs exactly the bytes that it claims.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_proxy_header(const std::uint8_t* data, std::size_t size) {
   using namespace leveret;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   using Status = server::ProxyHeader::Status;
@@ -19,3 +21,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                  Status::kIncomplete);
   return 0;
 }
+
+}  // namespace fuzz_proxy_header

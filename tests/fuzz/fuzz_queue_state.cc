@@ -7,10 +7,12 @@
 
 #include "queue/store/queue_state.h"
 
+namespace fuzz_queue_state {
+
 // Any payload of a saved state's record: none, or states that say the same when they are written
 // again.
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_queue_state(const std::uint8_t* data, std::size_t size) {
   using namespace leveret::queue::store;
   std::vector<QueueState> states;
   if (!parse_queue_states({reinterpret_cast<const char*>(data), size}, &states)) return 0;
@@ -32,3 +34,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_queue_state

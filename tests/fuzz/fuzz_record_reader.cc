@@ -6,6 +6,8 @@
 #include "queue/store/record_reader.h"
 #include "tests/fuzz/store_input.h"
 
+namespace fuzz_record_reader {
+
 // Any bytes in a file of the store: records come in order and lie within it, and what lies between
 // them is zeros, or reported.
 
@@ -39,7 +41,7 @@ void read(FakeDisk& disk, const FileName& name) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_record_reader(const std::uint8_t* data, std::size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   FakeDisk raw;
   raw.put(fuzz_file(0).text(), input);
@@ -49,3 +51,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (std::uint8_t file = 0; file < 9; ++file) read(sealed, fuzz_file(file));
   return 0;
 }
+
+}  // namespace fuzz_record_reader

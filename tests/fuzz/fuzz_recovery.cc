@@ -8,6 +8,8 @@
 #include "queue/store/recovery.h"
 #include "tests/fuzz/store_input.h"
 
+namespace fuzz_recovery {
+
 // Any files of the store: recovery comes to an end, and once it has cleaned up, a second one finds
 // the same.
 
@@ -50,7 +52,7 @@ std::string restart(FakeDisk& disk, bool clean_up) {
 
 }  // namespace
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_recovery(const std::uint8_t* data, std::size_t size) {
   FakeDisk disk;
   put_fuzz_files({reinterpret_cast<const char*>(data), size}, &disk);
   const std::string before = restart(disk, false);
@@ -58,3 +60,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (restart(disk, true) != before) std::abort();
   return 0;
 }
+
+}  // namespace fuzz_recovery

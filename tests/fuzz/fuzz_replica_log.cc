@@ -8,9 +8,11 @@
 #include "server/ha/replication/log_files.h"
 #include "tests/unit/store/fake_disk.h"
 
+namespace fuzz_replica_log {
+
 // Each line of the input is a record behind a sound checksum, and an empty one begins the next
 // file. What is taken for a log has the checkpoint, can be read whole, and is found the same again.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_replica_log(const std::uint8_t* data, std::size_t size) {
   using namespace leveret::replication;
   namespace store = leveret::queue::store;
   store::FakeDisk disk;
@@ -34,3 +36,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   LEVERET_ASSERT(open_log(disk, checkpoint).last() == log.last());
   return 0;
 }
+
+}  // namespace fuzz_replica_log

@@ -11,9 +11,11 @@
 #include "protocol/base/words.h"
 #include "tests/unit/exchange/router_rig.h"
 
+namespace fuzz_rule {
+
 using namespace leveret;
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_rule(const std::uint8_t* data, std::size_t size) {
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   const std::string text(input.substr(0, input.find('\n')));
   const std::string_view body = input.substr(std::min(size, text.size() + 1));
@@ -50,3 +52,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   LEVERET_ASSERT(rig.routes.unbind(binding));
   return 0;
 }
+
+}  // namespace fuzz_rule

@@ -10,6 +10,8 @@
 #include "protocol/stomp/message_mapping.h"
 #include "protocol/stomp/negotiation.h"
 
+namespace fuzz_stomp_frame {
+
 namespace {
 
 using namespace leveret::protocol::stomp;
@@ -49,7 +51,7 @@ void read_headers(const Frame& frame, Version version) {
 
 // The first byte chooses the version, and the second the size of the pieces. A frame that arrives
 // in pieces has the same result as one that arrives at once.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_stomp_frame(const std::uint8_t* data, std::size_t size) {
   if (size < 2) return 0;
   const auto version = static_cast<Version>(data[0] % 3);
   const std::size_t step = data[1] + 1U;
@@ -79,3 +81,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_stomp_frame

@@ -8,9 +8,11 @@
 #include "queue/stream/check.h"
 #include "tests/unit/store/fake_disk.h"
 
+namespace fuzz_stream_files {
+
 // The input stands behind sound checksums as positions and as a chunk, and bare as that chunk's
 // index. What is taken for a chunk is found again whole.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_stream_files(const std::uint8_t* data, std::size_t size) {
   using namespace leveret::queue;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   std::string summed = std::string(4, '\0').append(input);
@@ -30,3 +32,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                  found.messages() == chunk->count);
   return 0;
 }
+
+}  // namespace fuzz_stream_files

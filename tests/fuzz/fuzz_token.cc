@@ -8,9 +8,11 @@
 #include "server/core/auth/scopes.h"
 #include "server/core/auth/token.h"
 
+namespace fuzz_token {
+
 // A set of keys, a token, or the header and claims of one on two lines: each is read or refused,
 // and no signature is guessed.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_token(const std::uint8_t* data, std::size_t size) {
   using namespace leveret;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
   config::OAuthSettings settings;
@@ -31,3 +33,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   return 0;
 }
+
+}  // namespace fuzz_token

@@ -12,9 +12,11 @@
 #include "protocol/limits.h"
 #include "tests/unit/exchange/naive_topic.h"
 
+namespace fuzz_topic_matcher {
+
 using namespace leveret::exchange;
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_topic_matcher(const std::uint8_t* data, std::size_t size) {
   std::vector<std::string> lines(1);
   for (std::size_t i = 0; i < size; ++i) {
     if (data[i] == '\n') {
@@ -43,3 +45,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   LEVERET_ASSERT(trie.empty());
   return 0;
 }
+
+}  // namespace fuzz_topic_matcher

@@ -9,6 +9,8 @@
 #include "server/runtime/websocket/websocket_transport.h"
 #include "tests/unit/server/runtime/websocket/scripted_socket.h"
 
+namespace fuzz_websocket {
+
 namespace {
 
 using namespace leveret;
@@ -45,7 +47,7 @@ Outcome serve(const std::string& input, config::ListenerProtocol carried, std::s
 // The first byte chooses the protocol and the size of the reads. The rest is tried both as the
 // upgrade request and as the frames after a valid one. The size of the reads must not change what
 // valid frames carry.
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+extern "C" int leveret_fuzz_websocket(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   const auto carried = static_cast<config::ListenerProtocol>(data[0] % 3);
   const std::size_t room = 1U + data[0] / 3U;
@@ -58,3 +60,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     LEVERET_ASSERT(in_parts.payload == at_once.payload && in_parts.status == at_once.status);
   return 0;
 }
+
+}  // namespace fuzz_websocket

@@ -6,7 +6,7 @@
 #include "protocol/frame_encoder.h"
 #include "protocol/methods.h"
 
-namespace leveret::bench {
+namespace leveret::bench::delivery_test {
 namespace {
 
 using namespace protocol;
@@ -99,4 +99,4 @@ TEST(CutDelivery, LeavesDamagedFramesToOthers) {
 }
 
 }  // namespace
-}  // namespace leveret::bench
+}  // namespace leveret::bench::delivery_test

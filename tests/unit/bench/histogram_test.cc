@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace leveret::bench {
+namespace leveret::bench::histogram_test {
 namespace {
 
 TEST(BenchHistogram, PercentilesAreOffByLessThanTwoPercent) {
@@ -41,4 +41,4 @@ TEST(BenchHistogram, MergedOneHasTheValuesOfBoth) {
 }
 
 }  // namespace
-}  // namespace leveret::bench
+}  // namespace leveret::bench::histogram_test

@@ -6,7 +6,7 @@
 
 #include "protocol/base/command_line.h"
 
-namespace leveret::bench {
+namespace leveret::bench::options_test {
 namespace {
 
 Options parse(std::vector<const char*> arguments) {
@@ -65,4 +65,4 @@ TEST(BenchOptions, MistakesAreNamed) {
 }
 
 }  // namespace
-}  // namespace leveret::bench
+}  // namespace leveret::bench::options_test

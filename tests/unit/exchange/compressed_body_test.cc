@@ -11,7 +11,7 @@
 #include "protocol/properties.h"
 #include "router_rig.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::compressed_body_test {
 namespace {
 
 using Inflated = CompressedBody::Result;
@@ -108,4 +108,4 @@ TEST(CompressedBody, EachRouterOnTheWayAppliesItsOwnSettings) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::compressed_body_test

@@ -9,7 +9,7 @@
 #include "broker_words.h"
 #include "protocol/properties.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::consistent_hash_test {
 namespace {
 
 using protocol::BasicProperties;
@@ -307,4 +307,4 @@ TEST(ConsistentHash, APropertyDecidesWhateverTheRoutingKey) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::consistent_hash_test

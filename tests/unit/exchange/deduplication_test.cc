@@ -14,7 +14,7 @@
 #include "broker_words.h"
 #include "exchange/types/deduplication_claims.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::deduplication_test {
 namespace {
 
 using protocol::FieldTableBuilder;
@@ -313,4 +313,4 @@ TEST_F(Deduplication, ADelayedExchangeMayRouteLikeIt) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::deduplication_test

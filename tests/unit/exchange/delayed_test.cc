@@ -6,7 +6,7 @@
 
 #include "broker_words.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::delayed_test {
 namespace {
 
 using testing::Routes;
@@ -136,4 +136,4 @@ TEST(ValidateDelayed, NeedsATypeThatIsNotItself) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::delayed_test

@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-namespace leveret::exchange {
+namespace leveret::exchange::destination_collector_test {
 namespace {
 
 RC_GTEST_PROP(DestinationCollector, GivesEachQueueOnceWhateverTheSets,
@@ -60,4 +60,4 @@ TEST(DestinationCollector, AsksEachExchangeOnce) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::destination_collector_test

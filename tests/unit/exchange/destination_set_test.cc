@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::exchange {
+namespace leveret::exchange::destination_set_test {
 namespace {
 
 Destination queue(std::uint32_t index) {
@@ -84,4 +84,4 @@ TEST(DestinationSet, QueuesOfDifferentLoopsAndGenerationsDiffer) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::destination_set_test

@@ -13,7 +13,7 @@
 #include "naive_router.h"
 #include "table_gen.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::headers_test {
 namespace {
 
 using protocol::FieldTableBuilder;
@@ -229,4 +229,4 @@ TEST(HeadersMatcher, BadMatchKindsAreRefusedWithRabbitMqText) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::headers_test

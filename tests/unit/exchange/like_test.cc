@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace leveret::config::rule {
+namespace leveret::config::rule::like_test {
 namespace {
 
 using Characters = std::vector<std::string>;
@@ -87,4 +87,4 @@ TEST(Like, StopsWhenTheBudgetIsExceeded) {
 }
 
 }  // namespace
-}  // namespace leveret::config::rule
+}  // namespace leveret::config::rule::like_test

@@ -11,7 +11,7 @@
 #include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::mqtt_filters_test {
 namespace {
 
 constexpr const char* kMqttTestSession = "mqtt-subscription-aqos1";
@@ -78,4 +78,4 @@ RC_GTEST_PROP(MqttSubscriptions, RouteAndQosAgreeWithAComparisonOfEachFilter, (b
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::mqtt_filters_test

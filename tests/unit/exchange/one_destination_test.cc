@@ -10,7 +10,7 @@
 
 // x-random, x-local-random and x-modulus-hash, and what they have in common with x-consistent-hash:
 // one destination a message.
-namespace leveret::exchange {
+namespace leveret::exchange::one_destination_test {
 namespace {
 
 using testing::Routes;
@@ -228,4 +228,4 @@ TEST(OneDestination, BindingsAreCheckedAsTheTypeAsks) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::one_destination_test

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::exchange {
+namespace leveret::exchange::ordered_destinations_test {
 namespace {
 
 // Exchanges sort before queues.
@@ -75,4 +75,4 @@ TEST(OrderedDestinations, NamesInOrderMakeNoDeepTree) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::ordered_destinations_test

@@ -9,7 +9,7 @@
 #include "protocol/base/persistent/map.h"
 #include "protocol/base/persistent/string_map.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::persistent_map_test {
 namespace {
 
 // Hash: which of the first rounds separate which keys.
@@ -191,4 +191,4 @@ TEST(PersistentMap, StringsOfEveryLengthAreFound) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::persistent_map_test

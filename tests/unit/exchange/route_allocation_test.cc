@@ -32,7 +32,7 @@ thread_local std::uint64_t allocations = 0;
   std::free(memory);
 }
 
-namespace leveret::exchange {
+namespace leveret::exchange::route_allocation_test {
 namespace {
 
 TEST(RouteAllocation, AWarmRouterAllocatesNothing) {
@@ -125,4 +125,4 @@ TEST(RouteAllocation, RulesAllocateNothingOnceWarm) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::route_allocation_test

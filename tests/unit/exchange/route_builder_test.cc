@@ -7,7 +7,7 @@
 
 #include "broker_words.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::route_builder_test {
 namespace {
 
 using testing::Routes;
@@ -229,4 +229,4 @@ TEST(BindingCursor, ListsEachRemainingBindingOnceWhileOthersAreRemoved) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::route_builder_test

@@ -10,7 +10,7 @@
 #include "naive_router.h"
 #include "table_gen.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::router_model_test {
 namespace {
 
 using naive::NaiveRouter;
@@ -197,4 +197,4 @@ RC_GTEST_PROP(RouterModel, RoutesAsTheNaiveRouterAndOldSnapshotsStay, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::router_model_test

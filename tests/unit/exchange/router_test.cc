@@ -6,7 +6,7 @@
 
 #include "broker_words.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::router_test {
 namespace {
 
 using testing::Routes;
@@ -235,4 +235,4 @@ TEST(Router, HeadersOfOneMessageNeverServeTheNext) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::router_test

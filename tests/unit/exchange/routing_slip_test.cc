@@ -5,7 +5,7 @@
 
 #include "exchange/types/slip_headers.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::routing_slip_test {
 namespace {
 
 std::string array_of_steps(const std::vector<std::string>& steps) {
@@ -55,4 +55,4 @@ TEST(RoutingSlip, BothHeadersMustBeArraysOfKeys) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::routing_slip_test

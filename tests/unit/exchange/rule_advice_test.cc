@@ -8,7 +8,7 @@
 #include "config/rule/warnings.h"
 #include "router_rig.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::rule_advice_test {
 namespace {
 
 TEST(RuleWarnings, GiveTheCorrection) {
@@ -72,4 +72,4 @@ TEST(RuleAdvice, SaysWhereTextMetANumber) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::rule_advice_test

@@ -15,7 +15,7 @@
 #include "naive_rule.h"
 #include "router_rig.h"
 
-namespace leveret::exchange::index_tests {
+namespace leveret::exchange::rule_index_test {
 namespace {
 
 using config::Conflict;
@@ -258,4 +258,4 @@ TEST(RuleIndex, OneWinnerIsFoundWithoutVisitingAllMatches) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange::index_tests
+}  // namespace leveret::exchange::rule_index_test

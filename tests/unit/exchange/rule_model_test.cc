@@ -9,7 +9,7 @@
 #include "naive_rule.h"
 #include "router_rig.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::rule_model_test {
 namespace {
 
 using config::Conflict;
@@ -159,4 +159,4 @@ RC_GTEST_PROP(RuleModel, ControlMessagesLeadToTheSameRulesWithRestartsAndCrashes
 
 }  // namespace
 
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::rule_model_test

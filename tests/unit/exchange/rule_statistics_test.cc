@@ -15,7 +15,7 @@
 #include "exchange/content/rule_trial.h"
 #include "router_rig.h"
 
-namespace leveret::exchange::statistics_tests {
+namespace leveret::exchange::rule_statistics_test {
 namespace {
 
 using config::Conflict;
@@ -176,4 +176,4 @@ TEST(RuleStatisticsTest, OnlyMisplacedRulesAreReported) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange::statistics_tests
+}  // namespace leveret::exchange::rule_statistics_test

@@ -3,7 +3,7 @@
 #include "config/rule/parser.h"
 #include "router_rig.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::rule_test {
 namespace {
 
 std::string error_of(const std::string& rule) {
@@ -161,4 +161,4 @@ TEST(Rule, LengthAndDepthHaveLimitsButLongListsAreFine) {
 
 }  // namespace
 
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::rule_test

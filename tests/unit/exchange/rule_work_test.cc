@@ -6,7 +6,7 @@
 
 #include "router_rig.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::rule_work_test {
 namespace {
 
 // Far below the real limit, so that little input reaches it.
@@ -116,4 +116,4 @@ TEST(RuleWork, OrdinaryRulesOnALargeBodyStayFarBelowTheLimit) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::rule_work_test

@@ -10,7 +10,7 @@
 #include "exchange/route_builder.h"
 #include "exchange/router.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::snapshot_threads_test {
 namespace {
 
 // How a snapshot comes from the builder's thread to a reader's: the server posts it to each loop.
@@ -119,4 +119,4 @@ TEST(SnapshotThreads, ReadersSeeWholeSnapshotsWhileTheBuilderGoesOn) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::snapshot_threads_test

@@ -10,7 +10,7 @@
 
 #include "naive_topic.h"
 
-namespace leveret::exchange {
+namespace leveret::exchange::topic_trie_test {
 namespace {
 
 Destination queue(std::size_t index) {
@@ -185,4 +185,4 @@ TEST(TopicTrie, GoesWithoutDeepRecursion) {
 }
 
 }  // namespace
-}  // namespace leveret::exchange
+}  // namespace leveret::exchange::topic_trie_test

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <string>
 
-namespace leveret::protocol {
+namespace leveret::protocol::channel_fsm_test {
 namespace {
 
 std::string header(std::uint64_t body_size, std::uint16_t class_id = 60, std::uint16_t weight = 0) {
@@ -87,4 +87,4 @@ TEST(ChannelFsm, AClosingChannelAcceptsNothing) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::channel_fsm_test

@@ -7,7 +7,7 @@
 #include "tests/unit/protocol/fsm_script.h"
 
 // Everything a client can do wrong on a running connection, with the answer RabbitMQ 3.10 gives.
-namespace leveret::protocol::test {
+namespace leveret::protocol::test::connection_error_test {
 namespace {
 
 struct Mistake {
@@ -282,4 +282,4 @@ INSTANTIATE_TEST_SUITE_P(Methods, ConnectionError, ::testing::ValuesIn(methods()
 INSTANTIATE_TEST_SUITE_P(States, ConnectionError, ::testing::ValuesIn(states()), name_of);
 
 }  // namespace
-}  // namespace leveret::protocol::test
+}  // namespace leveret::protocol::test::connection_error_test

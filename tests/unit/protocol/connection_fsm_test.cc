@@ -6,7 +6,7 @@
 #include "tests/unit/protocol/bytes.h"
 #include "tests/unit/protocol/fsm_script.h"
 
-namespace leveret::protocol::test {
+namespace leveret::protocol::test::connection_fsm_test {
 namespace {
 
 const AmqpError kRefused = error_of(ReplyCode::kAccessRefused, "ACCESS_REFUSED - no");
@@ -421,4 +421,4 @@ TEST(ConnectionFsm, ANewSecretIsHandedOverAndAnswered) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol::test
+}  // namespace leveret::protocol::test::connection_fsm_test

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-namespace leveret::protocol {
+namespace leveret::protocol::deduplication_value_test {
 namespace {
 
 FieldTableBuilder table() {
@@ -61,4 +61,4 @@ TEST(DeduplicationValue, WithoutTheHeaderOrWithALargerThingThereIsNone) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::deduplication_value_test

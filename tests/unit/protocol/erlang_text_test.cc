@@ -5,7 +5,7 @@
 
 #include "tests/unit/protocol/bytes.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::erlang_text_test {
 namespace {
 
 using test::bytes;
@@ -67,4 +67,4 @@ TEST(DecodeError, TooDeepTablesSaySo) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::erlang_text_test

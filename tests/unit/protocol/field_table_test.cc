@@ -10,7 +10,7 @@
 #include "tests/unit/protocol/bytes.h"
 #include "tests/unit/protocol/random_table.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::field_table_test {
 namespace {
 
 using test::bytes;
@@ -168,4 +168,4 @@ TEST(FieldArray, HoldsStringsAndTables) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::field_table_test

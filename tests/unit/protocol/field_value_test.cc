@@ -7,7 +7,7 @@
 #include "tests/unit/protocol/bytes.h"
 #include "tests/unit/protocol/random_table.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::field_value_test {
 namespace {
 
 using test::bytes;
@@ -112,4 +112,4 @@ TEST(FieldValue, IntegersOfAnyWidthAreEquivalentByValue) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::field_value_test

@@ -9,7 +9,7 @@
 #include "protocol/frame_parser.h"
 #include "tests/unit/protocol/bytes.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::frame_test {
 namespace {
 
 using test::bytes;
@@ -153,4 +153,4 @@ RC_GTEST_PROP(FrameEncoder, BodyFramesAreFullAndAddUpToTheBody, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::frame_test

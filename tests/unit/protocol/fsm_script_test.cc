@@ -10,7 +10,7 @@
 #include "tests/unit/protocol/bytes.h"
 
 // Whole conversations, and the same ones with something going wrong at each step.
-namespace leveret::protocol::test {
+namespace leveret::protocol::test::fsm_script_test {
 namespace {
 
 const AmqpError kForced =
@@ -181,4 +181,4 @@ std::string name_of(const ::testing::TestParamInfo<Conversation>& info) {
 INSTANTIATE_TEST_SUITE_P(Conversations, FsmScript, ::testing::ValuesIn(conversations()), name_of);
 
 }  // namespace
-}  // namespace leveret::protocol::test
+}  // namespace leveret::protocol::test::fsm_script_test

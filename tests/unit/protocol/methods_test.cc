@@ -12,7 +12,7 @@
 #include "tests/unit/protocol/bytes.h"
 #include "tests/unit/protocol/random_table.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::methods_test {
 namespace {
 
 using test::bytes;
@@ -241,4 +241,4 @@ TEST(Methods, EveryOtherPairOfIdsIsUnknown) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::methods_test

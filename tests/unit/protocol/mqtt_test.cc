@@ -13,7 +13,7 @@
 #include "protocol/mqtt/topics.h"
 #include "tests/unit/protocol/bytes.h"
 
-namespace leveret::protocol::mqtt {
+namespace leveret::protocol::mqtt::mqtt_test {
 namespace {
 
 using test::bytes;
@@ -188,4 +188,4 @@ TEST(MqttInFlight, SkipsAReservedIdWhenTheIdsWrap) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol::mqtt
+}  // namespace leveret::protocol::mqtt::mqtt_test

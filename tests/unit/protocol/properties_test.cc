@@ -9,7 +9,7 @@
 #include "tests/unit/protocol/bytes.h"
 #include "tests/unit/protocol/random_table.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::properties_test {
 namespace {
 
 using test::bytes;
@@ -120,4 +120,4 @@ TEST(ContentHeader, ShorterThanItsFixedPartIsNone) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::properties_test

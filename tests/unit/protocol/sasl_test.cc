@@ -7,7 +7,7 @@
 #include "protocol/field_table.h"
 #include "tests/unit/protocol/bytes.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::sasl_test {
 namespace {
 
 using test::bytes;
@@ -68,4 +68,4 @@ RC_GTEST_PROP(Sasl, AnyBytesAreParsedOrRefused, (const std::string& any)) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::sasl_test

@@ -7,7 +7,7 @@
 #include <random>
 #include <vector>
 
-namespace leveret {
+namespace leveret::shared_map_test {
 namespace {
 
 TEST(SharedMap, AgreesWithAStandardMapAndLeavesItsCopiesAlone) {
@@ -70,4 +70,4 @@ TEST(SharedMap, AChangeAndItsDifferenceVisitFewKeysOfALargeMap) {
 }
 
 }  // namespace
-}  // namespace leveret
+}  // namespace leveret::shared_map_test

@@ -7,7 +7,7 @@
 #include "tests/unit/protocol/bytes.h"
 #include "tests/unit/protocol/random_table.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::utf8_test {
 namespace {
 
 using test::bytes;
@@ -55,4 +55,4 @@ TEST(Utf8, WhatIsNotUtf8IsCutAnywhere) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::utf8_test

@@ -10,7 +10,7 @@
 #include "protocol/properties.h"
 #include "tests/unit/protocol/bytes.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::whole_publish_test {
 namespace {
 
 constexpr std::uint32_t kFrameMax = 4096;
@@ -138,4 +138,4 @@ RC_GTEST_PROP(WholePublishProperty, WhateverComesIsCutAsFrameByFrame, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::whole_publish_test

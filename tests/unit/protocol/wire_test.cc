@@ -7,7 +7,7 @@
 #include "protocol/wire_writer.h"
 #include "tests/unit/protocol/bytes.h"
 
-namespace leveret::protocol {
+namespace leveret::protocol::wire_test {
 namespace {
 
 using test::bytes;
@@ -122,4 +122,4 @@ TEST(AmqpError, ALongTextEndsInDotsAndStaysUtf8) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol
+}  // namespace leveret::protocol::wire_test

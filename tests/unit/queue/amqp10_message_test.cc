@@ -10,7 +10,7 @@
 #include "protocol/amqp10/outgoing_message.h"
 #include "queue/message_headers.h"
 
-namespace leveret::protocol::amqp10 {
+namespace leveret::protocol::amqp10::amqp10_message_test {
 namespace {
 
 using queue::Message;
@@ -202,4 +202,4 @@ TEST(Amqp10Message, GetsNoRoutesAndNoUnlimitedGrowthFromAConsumer) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol::amqp10
+}  // namespace leveret::protocol::amqp10::amqp10_message_test

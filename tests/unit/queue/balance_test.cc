@@ -5,7 +5,7 @@
 #include "tests/unit/queue/script.h"
 
 // The other tests of this folder check that the balance holds. These plant errors.
-namespace leveret::queue::test {
+namespace leveret::queue::test::balance_test {
 namespace {
 
 // Recovers a queue whose only page has the seqs 1 and 2, and claims these figures.
@@ -39,4 +39,4 @@ TEST(Balance, FindsAWrongByteCountOnTheDisk) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::balance_test

@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-namespace leveret::queue {
+namespace leveret::queue::block_cache_test {
 namespace {
 
 TEST(BlockCache, SizesAreRoundedUpToItsSteps) {
@@ -89,4 +89,4 @@ TEST(BlockCache, BlocksMayBeFreedOnAnotherThreadThatEnds) {
 }
 
 }  // namespace
-}  // namespace leveret::queue
+}  // namespace leveret::queue::block_cache_test

@@ -6,7 +6,7 @@
 
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::consumers_test {
 namespace {
 
 TEST(Consumers, TakeTurns) {
@@ -369,4 +369,4 @@ TEST_F(Relay, SequenceNumbersGoOn) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::consumers_test

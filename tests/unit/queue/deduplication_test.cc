@@ -12,7 +12,7 @@
 #include "tests/unit/queue/script.h"
 
 // Queues with x-message-deduplication.
-namespace leveret::queue::test {
+namespace leveret::queue::test::deduplication_test {
 namespace {
 
 using Result = PublishResult;
@@ -275,4 +275,4 @@ RC_GTEST_PROP(DeduplicationProperty, ItIsAListOfValues, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::deduplication_test

@@ -4,7 +4,7 @@
 
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::delivery_test {
 namespace {
 
 TEST(Delivery, MessagesGoOutInTheOrderOfPublishing) {
@@ -305,4 +305,4 @@ TEST(DeliveryLimit, MinusOneMeansNone) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::delivery_test

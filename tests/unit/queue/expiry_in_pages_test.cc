@@ -7,7 +7,7 @@
 #include "tests/unit/queue/page_disk.h"
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::expiry_in_pages_test {
 namespace {
 
 constexpr MonotonicMs kNow = 1'000'000;
@@ -166,4 +166,4 @@ TEST_F(ExpiryInPages, APageThatIsBeingWrittenGoesBehindOlderMessagesInMemory) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::expiry_in_pages_test

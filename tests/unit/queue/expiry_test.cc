@@ -4,7 +4,7 @@
 
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::expiry_test {
 namespace {
 
 void with_dlx(QueueOptions& o) {
@@ -307,4 +307,4 @@ TEST(QueueExpiry, ExpiredMessagesGoBeforeTheQueue) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::expiry_test

@@ -13,7 +13,7 @@
 #include "queue/selection/read_allowance.h"
 #include "tests/unit/queue/selecting_queue.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::fair_delivery_test {
 namespace {
 
 config::QueueSettings taking_turns(std::uint64_t concurrency) {
@@ -195,4 +195,4 @@ TEST(RetryBackoff, DoublesUpToTheMaximumWithJitter) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::fair_delivery_test

@@ -6,7 +6,7 @@
 #include "tests/unit/queue/page_disk.h"
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::kept_dead_letters_test {
 namespace {
 
 void at_least_once(QueueOptions& o) {
@@ -254,4 +254,4 @@ TEST(KeptDeadLetter, OneFromAPageIsAppendedAndThePageGoes) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::kept_dead_letters_test

@@ -5,7 +5,7 @@
 #include "tests/unit/queue/page_disk.h"
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::limits_in_pages_test {
 namespace {
 
 // The names of what an overflowing queue dead-letters, when its lower level is mostly on the disk.
@@ -57,4 +57,4 @@ TEST(LimitsInPages, WithTheHighestDroppedFirstTheDiskIsLeftAlone) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::limits_in_pages_test

@@ -2,7 +2,7 @@
 
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::limits_test {
 namespace {
 
 using config::Overflow;
@@ -279,4 +279,4 @@ TEST(RejectPublishDlx, DeadLettersTheRefusedMessage) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::limits_test

@@ -9,7 +9,7 @@
 
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue {
+namespace leveret::queue::loose_entries_test {
 namespace {
 
 void expect_same_loose_seqs(const LooseEntries& entries, const std::set<std::uint64_t>& model,
@@ -54,4 +54,4 @@ RC_GTEST_PROP(LooseEntries, BehaveLikeASet, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::queue
+}  // namespace leveret::queue::loose_entries_test

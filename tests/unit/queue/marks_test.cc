@@ -4,7 +4,7 @@
 #include "tests/unit/queue/script.h"
 
 // Delivery marks: what may have been delivered is known to the store before it is.
-namespace leveret::queue {
+namespace leveret::queue::marks_test {
 namespace {
 
 using test::make_message;
@@ -144,4 +144,4 @@ TEST_F(MarksTest, RestoredMessagesUpToTheMarkAreRedelivered) {
 }
 
 }  // namespace
-}  // namespace leveret::queue
+}  // namespace leveret::queue::marks_test

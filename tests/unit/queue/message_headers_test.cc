@@ -7,7 +7,7 @@
 
 #include "protocol/properties.h"
 
-namespace leveret::queue {
+namespace leveret::queue::message_headers_test {
 namespace {
 
 using protocol::FieldTable;
@@ -128,4 +128,4 @@ TEST(MessageEditor, ReplacesEveryHeaderOfANameAndDropsTheVerifiedSender) {
 }
 
 }  // namespace
-}  // namespace leveret::queue
+}  // namespace leveret::queue::message_headers_test

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::queue {
+namespace leveret::queue::message_test {
 namespace {
 
 constexpr std::string_view kNoProperties("\0\0", 2);
@@ -216,4 +216,4 @@ RC_GTEST_PROP(MessageProperty, AnyPartsComeBackAndGiveTheDrawnImage, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::queue
+}  // namespace leveret::queue::message_test

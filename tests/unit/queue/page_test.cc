@@ -4,7 +4,7 @@
 #include <rapidcheck/gtest.h>
 #include <set>
 
-namespace leveret::queue {
+namespace leveret::queue::page_test {
 namespace {
 
 constexpr std::uint64_t kFirst = 1000;
@@ -65,4 +65,4 @@ TEST(SeqSet, EmptyOneHasNothing) {
 }
 
 }  // namespace
-}  // namespace leveret::queue
+}  // namespace leveret::queue::page_test

@@ -15,7 +15,7 @@
 #include "queue/ring.h"
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::parts_test {
 namespace {
 
 using Steps = std::vector<std::pair<unsigned, unsigned>>;
@@ -257,4 +257,4 @@ TEST(ConsumerSet, IdsAreNeverReused) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::parts_test

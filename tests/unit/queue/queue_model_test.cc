@@ -14,7 +14,7 @@
 #include "tests/unit/queue/page_disk.h"
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::queue_model_test {
 namespace {
 
 enum class Do : std::uint8_t {
@@ -539,4 +539,4 @@ RC_GTEST_PROP(QueueModelProperty, PagesKeepTheOrderOfExpiry, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::queue_model_test

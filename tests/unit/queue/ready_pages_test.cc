@@ -7,7 +7,7 @@
 #include "tests/unit/queue/script.h"
 
 // A ready list whose middle is on the disk, against one that is all in memory.
-namespace leveret::queue {
+namespace leveret::queue::ready_pages_test {
 namespace {
 
 using test::make_message;
@@ -180,4 +180,4 @@ TEST(ReadyPages, MuchInMemoryBeforeThemCanGoToPages) {
 }
 
 }  // namespace
-}  // namespace leveret::queue
+}  // namespace leveret::queue::ready_pages_test

@@ -5,7 +5,7 @@
 #include "tests/unit/queue/page_disk.h"
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::returned_pages_test {
 namespace {
 
 constexpr std::uint64_t kMessages = 100;
@@ -84,4 +84,4 @@ TEST_F(ReturnedPages, StayBeforeAMessageThatIsStillOut) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::returned_pages_test

@@ -15,7 +15,7 @@
 #include "tests/unit/queue/script.h"
 #include "tests/unit/queue/selection_rig.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::selection_model_test {
 namespace {
 
 constexpr auto kColours = std::to_array<std::string_view>({"red", "green", "blue"});
@@ -618,4 +618,4 @@ RC_GTEST_PROP(SelectionModel, GrantsAndChosenRetryTimesHoldAndEachDrainEndsWhenN
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::selection_model_test

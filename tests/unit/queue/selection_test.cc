@@ -11,7 +11,7 @@
 #include "tests/unit/queue/selecting_queue.h"
 #include "tests/unit/queue/selection_rig.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::selection_test {
 namespace {
 
 config::QueueSettings grouped() {
@@ -300,4 +300,4 @@ TEST(Retries, MessagesThatReturnIntoTheMiddleOfPagesDoNotPileUpInMemory) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::selection_test

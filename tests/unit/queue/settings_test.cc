@@ -2,7 +2,7 @@
 
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::settings_test {
 namespace {
 
 void with_dlx(QueueOptions& o) {
@@ -121,4 +121,4 @@ TEST(ApplySettings, AreWhatSettingsSays) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::settings_test

@@ -5,7 +5,7 @@
 #include <random>
 #include <set>
 
-namespace leveret::queue {
+namespace leveret::queue::sparse_seq_set_test {
 namespace {
 
 TEST(SparseSeqSet, BehavesLikeASet) {
@@ -33,4 +33,4 @@ TEST(SparseSeqSet, BehavesLikeASet) {
 }
 
 }  // namespace
-}  // namespace leveret::queue
+}  // namespace leveret::queue::sparse_seq_set_test

@@ -2,7 +2,7 @@
 
 #include "tests/unit/queue/script.h"
 
-namespace leveret::queue::test {
+namespace leveret::queue::test::store_test {
 namespace {
 
 const Content kPersistent{.persistent = true};
@@ -169,4 +169,4 @@ TEST(Store, RefusedPublishIsNotKept) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::test
+}  // namespace leveret::queue::test::store_test

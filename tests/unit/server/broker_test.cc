@@ -9,7 +9,7 @@
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"
 
-namespace leveret::server {
+namespace leveret::server::broker_test {
 namespace {
 
 class BrokerLoops : public testing::TestWithParam<std::uint16_t> {};
@@ -81,4 +81,4 @@ TEST_P(BrokerLoops, StoppingClosesEveryConnectionWithAReason) {
 INSTANTIATE_TEST_SUITE_P(OneAndTwo, BrokerLoops, testing::Values(1, 2));
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::broker_test

@@ -7,7 +7,7 @@
 #include "fake_disk.h"
 #include "store_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::alive_messages_test {
 namespace {
 
 // Files with ten messages each: even ones are in queue 1, all are in queue 2, and every third is
@@ -95,4 +95,4 @@ TEST_F(AliveMessagesTest, MessageThatRottedSinceTheFirstReadingIsReported) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::alive_messages_test

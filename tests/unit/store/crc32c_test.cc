@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::crc32c_test {
 namespace {
 
 std::uint32_t crc(std::string_view data, std::uint32_t seed = 0) {
@@ -59,4 +59,4 @@ TEST(Crc32c, EachLengthAgreesAtEachAlignment) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::crc32c_test

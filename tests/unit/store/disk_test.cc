@@ -11,7 +11,7 @@
 #include "fake_disk.h"
 #include "queue/store/posix_disk.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::disk_test {
 namespace {
 
 struct PosixKind {
@@ -293,4 +293,4 @@ RC_GTEST_PROP(Disks, TheOneOfSimulationsAnswersAsTheRealOne,
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::disk_test

@@ -8,7 +8,7 @@
 
 #include "disk_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::fake_disk_test {
 namespace {
 
 using Operation = FakeDisk::Operation;
@@ -497,4 +497,4 @@ RC_GTEST_PROP(FakeDiskCrash, IsTheSameForTheSameSeed, (std::uint64_t seed)) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::fake_disk_test

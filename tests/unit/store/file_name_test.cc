@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::file_name_test {
 namespace {
 
 TEST(FileName, IsReadBackFromItsText) {
@@ -33,4 +33,4 @@ TEST(FileName, OfOthersIsNone) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::file_name_test

@@ -6,7 +6,7 @@
 #include "disk_words.h"
 #include "fake_disk.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::format_file_test {
 namespace {
 
 using Operation = FakeDisk::Operation;
@@ -145,4 +145,4 @@ TEST_F(FormatFile, ThatCannotBeWrittenAtFirstIsAReasonToRefuse) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::format_file_test

@@ -6,7 +6,7 @@
 #include <random>
 #include <vector>
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::held_records_test {
 namespace {
 
 TEST(HeldRecords, PlacesAreHeldAndReleasedInAnyOrder) {
@@ -61,4 +61,4 @@ TEST(HeldRecords, AQueueThatAlwaysHoldsAPlaceLetsOldJournalFilesGo) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::held_records_test

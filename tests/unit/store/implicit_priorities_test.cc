@@ -10,7 +10,7 @@
 #include "queue/store/open_record.h"
 #include "store_rig.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::implicit_priorities_test {
 namespace {
 
 config::QueueSettings quorum_settings(bool implicit_priorities) {
@@ -111,4 +111,4 @@ TEST(ImplicitPriorities, ABacklogInPagesKeepsItsLevelsUntilItIsGone) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::implicit_priorities_test

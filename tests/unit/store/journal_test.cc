@@ -6,7 +6,7 @@
 #include "disk_words.h"
 #include "store_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::journal_test {
 namespace {
 
 using Operation = FakeDisk::Operation;
@@ -230,4 +230,4 @@ TEST_F(JournalTest, CountsWhatItWrote) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::journal_test

@@ -9,7 +9,7 @@
 #include "recovery_fixture.h"
 #include "store_rig.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::lost_inode_test {
 namespace {
 
 // One of its files cannot be opened: its inode is damaged.
@@ -150,4 +150,4 @@ TEST_F(LostInode, JournalFileThatCanBeReadAgainSettlesNothingThatIsNewer) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::lost_inode_test

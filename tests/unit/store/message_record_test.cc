@@ -5,7 +5,7 @@
 
 #include "store_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::message_record_test {
 namespace {
 
 TEST(MessageRecord, IsReadBackWithAllItSays) {
@@ -85,4 +85,4 @@ RC_GTEST_PROP(MessageRestore, RandomBytesAreNoneOrWithinTheirBounds, (const std:
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::message_record_test

@@ -9,7 +9,7 @@
 #include "config/metadata/metadata_salvage.h"
 #include "tests/unit/config/metadata/metadata_test_database.h"
 
-namespace leveret::config {
+namespace leveret::config::metadata_damage_test {
 namespace {
 
 constexpr int kQueues = 120;
@@ -384,4 +384,4 @@ TEST(MetadataDamage, AnInterruptedRepairIsTakenUpAgain) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::metadata_damage_test

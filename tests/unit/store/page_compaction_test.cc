@@ -14,7 +14,7 @@
 #include "store_words.h"
 
 // How much disk the pages take: compaction, and images that several queues share.
-namespace leveret::queue::store {
+namespace leveret::queue::store::page_compaction_test {
 namespace {
 
 // The same messages in the pages of each queue. Each queue has written its own segment file.
@@ -327,4 +327,4 @@ TEST(SeqList, BehavesLikeBitsAndIsStoredOnlyWhereAllowed) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::page_compaction_test

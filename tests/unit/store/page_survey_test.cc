@@ -7,7 +7,7 @@
 #include "sample_store.h"
 
 // What a queue knows about the messages that only its pages have.
-namespace leveret::queue::store {
+namespace leveret::queue::store::page_survey_test {
 namespace {
 
 class PageSurvey : public QueueStoreTest {
@@ -180,4 +180,4 @@ TEST_F(PageSurvey, APolicyThatTurnsDeduplicationOnCoversThePages) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::page_survey_test

@@ -12,7 +12,7 @@
 
 #include "disk_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::posix_disk_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -126,4 +126,4 @@ TEST(PosixDisk, NoSpaceIsToldFromOtherErrors) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::posix_disk_test

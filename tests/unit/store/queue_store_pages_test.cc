@@ -5,7 +5,7 @@
 #include "queue/store/queue_store.h"
 #include "queue_store_fixture.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::queue_store_pages_test {
 namespace {
 
 using Operation = FakeDisk::Operation;
@@ -160,4 +160,4 @@ TEST_F(QueueStoreTest, PageThatCannotBeWrittenLosesNothing) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::queue_store_pages_test

@@ -9,7 +9,7 @@
 #include "queue/store/open_record.h"
 #include "queue_store_fixture.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::queue_store_test {
 namespace {
 
 TEST_F(QueueStoreTest, WhatATurnWroteSurvivesAKill) {
@@ -485,4 +485,4 @@ TEST_F(QueueStoreTest, UnclaimedQueueIsForgottenWithItsPages) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::queue_store_test

@@ -5,7 +5,7 @@
 #include "disk_words.h"
 #include "store_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::record_batch_test {
 namespace {
 
 TEST(RecordBatch, LargeImageIsWrittenFromItsMessage) {
@@ -82,4 +82,4 @@ TEST(RecordBatch, SettlesAndMarksAreReadBackAndNothingElseIsTakenForThem) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::record_batch_test

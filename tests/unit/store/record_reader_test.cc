@@ -7,7 +7,7 @@
 #include "disk_words.h"
 #include "store_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::record_reader_test {
 namespace {
 
 const FileName kName = journal_name(3);
@@ -150,4 +150,4 @@ TEST(RecordReader, TellsWhatTheDiskWouldNotGive) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::record_reader_test

@@ -9,7 +9,7 @@
 #include "tests/unit/store/small_broker.h"
 
 // Starts after crashes at unlucky moments.
-namespace leveret::queue::store {
+namespace leveret::queue::store::recovery_crash_test {
 namespace {
 
 constexpr StoreId kQueue = 1;
@@ -242,4 +242,4 @@ TEST(RecoveryCrash, DamagedJournalFileIsSetAsideNotRemoved) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::recovery_crash_test

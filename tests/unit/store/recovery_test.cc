@@ -6,7 +6,7 @@
 
 #include "recovery_fixture.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::recovery_test {
 namespace {
 
 TEST_F(RecoveryTest, EmptyDirectoryIsAnEmptyStore) {
@@ -474,4 +474,4 @@ TEST_F(RecoveryTest, OtherFilesAreLeftAlone) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::recovery_test

@@ -7,7 +7,7 @@
 #include "queue/store/file_name.h"
 #include "tests/unit/store/sample_store.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::repair_test {
 namespace {
 
 class RepairStore : public testing::Test {
@@ -329,4 +329,4 @@ TEST_F(RepairStore, FailedOperationLeavesTheStoreReadable) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::repair_test

@@ -4,7 +4,7 @@
 #include "queue/selection/retry_waits.h"
 #include "queue_store_fixture.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::returned_messages_test {
 namespace {
 
 using ReturnedMessages = QueueStoreTest;
@@ -49,4 +49,4 @@ TEST_F(ReturnedMessages, CountAndRetryTimeOutlastTheJournalFileOfTheirRecord) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::returned_messages_test

@@ -6,7 +6,7 @@
 #include "disk_words.h"
 #include "store_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::saved_state_test {
 namespace {
 
 using Operation = FakeDisk::Operation;
@@ -196,4 +196,4 @@ TEST(QueueState, HostileBytesAreNone) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::saved_state_test

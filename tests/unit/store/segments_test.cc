@@ -6,7 +6,7 @@
 #include "disk_words.h"
 #include "store_words.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::segments_test {
 namespace {
 
 using Operation = FakeDisk::Operation;
@@ -133,4 +133,4 @@ TEST_F(SegmentsTest, RestartGoesOnWithGreaterNumbersAndFindsItsPages) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::segments_test

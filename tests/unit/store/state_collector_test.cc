@@ -7,7 +7,7 @@
 #include "queue/message_queue.h"
 #include "queue_store_fixture.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::state_collector_test {
 namespace {
 
 // A queue that counts how often the store looks at it.
@@ -82,4 +82,4 @@ TEST_F(StateCollectorTest, PagesThatGoBetweenTwoStepsAreReleasedByTheNextState) 
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::state_collector_test

@@ -7,7 +7,7 @@
 #include "store_words.h"
 
 // The store and its queues against lists in memory that are right because they are simple.
-namespace leveret::queue::store {
+namespace leveret::queue::store::store_model_test {
 namespace {
 
 struct Command {
@@ -263,4 +263,4 @@ RC_GTEST_PROP(StoreModel, StoreAndQueuesAreAsListsInMemory, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::store_model_test

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::store_progress_test {
 namespace {
 
 class TestClock final : public Clock {
@@ -50,4 +50,4 @@ TEST_F(Progress, OddNumbersAreNoObstacle) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::store_progress_test

@@ -9,7 +9,7 @@
 #include "sample_store.h"
 #include "store_rig.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::trailer_format_test {
 namespace {
 
 struct TrailerFormat : testing::Test {
@@ -99,4 +99,4 @@ TEST_F(TrailerFormat, IsRestoredFromAMessageWhoseNoteWasLost) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::trailer_format_test

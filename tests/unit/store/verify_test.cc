@@ -7,7 +7,7 @@
 #include "tests/unit/store/disk_words.h"
 #include "tests/unit/store/sample_store.h"
 
-namespace leveret::queue::store {
+namespace leveret::queue::store::verify_test {
 namespace {
 
 class Verify : public testing::Test {
@@ -308,4 +308,4 @@ TEST_F(Verify, NewerVersionIsRefusedNotDamaged) {
 }
 
 }  // namespace
-}  // namespace leveret::queue::store
+}  // namespace leveret::queue::store::verify_test

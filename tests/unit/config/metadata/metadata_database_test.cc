@@ -10,7 +10,7 @@
 #include "config/metadata/sqlite.h"
 #include "metadata_test_database.h"
 
-namespace leveret::config {
+namespace leveret::config::metadata_database_test {
 namespace {
 
 using Error = std::optional<std::string>;
@@ -289,4 +289,4 @@ TEST(MetadataDatabase, ADirectoryInTheWayIsAClearErrorAndStays) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::metadata_database_test

@@ -7,7 +7,7 @@
 #include "config/metadata/sqlite.h"
 #include "metadata_test_database.h"
 
-namespace leveret::config {
+namespace leveret::config::metadata_migration_test {
 namespace {
 
 void fill(const TestDirectory& directory) {
@@ -192,4 +192,4 @@ TEST(MetadataMigration, PoliciesOfVersion1DoNotMerge) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::metadata_migration_test

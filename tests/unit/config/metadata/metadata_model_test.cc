@@ -9,7 +9,7 @@
 #include "config/metadata/metadata_database.h"
 #include "metadata_test_database.h"
 
-namespace leveret::config {
+namespace leveret::config::metadata_model_test {
 namespace {
 
 // Everything of a kind, by key, as its row.
@@ -117,4 +117,4 @@ RC_GTEST_PROP(MetadataModel, AnyChangesSurviveAnyRestarts, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::metadata_model_test

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <string>
 
-namespace leveret::config {
+namespace leveret::config::access_test {
 namespace {
 
 constexpr auto kAll = std::to_array({Access::kConfigure, Access::kWrite, Access::kRead});
@@ -133,4 +133,4 @@ TEST(AccessTable, SessionsKeepTheirAccessBeyondTheTable) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::access_test

@@ -11,7 +11,7 @@
 #include "protocol/field_table.h"
 
 // Expected texts are those of RabbitMQ 3.10.8, unless a test says otherwise.
-namespace leveret::config {
+namespace leveret::config::arguments_test {
 namespace {
 
 using protocol::AmqpError;
@@ -509,4 +509,4 @@ TEST(ConsumerArguments, UnknownOnesAreIgnored) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::arguments_test

@@ -13,7 +13,7 @@
 
 #include "protocol/field_table.h"
 
-namespace leveret::config {
+namespace leveret::config::effective_policy_test {
 namespace {
 
 using protocol::FieldTable;
@@ -392,4 +392,4 @@ TEST(MergedPolicies, AgreeWithANaiveMerge) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::effective_policy_test

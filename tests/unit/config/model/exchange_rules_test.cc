@@ -6,7 +6,7 @@
 #include "protocol/field_table.h"
 
 // Texts are those of RabbitMQ 3.10.8, unless a test says otherwise.
-namespace leveret::config {
+namespace leveret::config::exchange_rules_test {
 namespace {
 
 using protocol::FieldTable;
@@ -197,4 +197,4 @@ TEST(BindingWeight, AllElseIsRefused) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::exchange_rules_test

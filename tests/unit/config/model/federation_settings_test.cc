@@ -7,7 +7,7 @@
 
 #include "config/yaml/yaml_loader.h"
 
-namespace leveret::config {
+namespace leveret::config::federation_settings_test {
 namespace {
 
 UpstreamSelection selection_of(const std::string& definition, const std::string& parameters) {
@@ -61,4 +61,4 @@ federation_upstream_sets: [{name: s, value: [{upstream: a}, {upstream: a, exchan
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::federation_settings_test

@@ -19,7 +19,7 @@ extern "C" int EVP_Digest(const void* data, std::size_t count, unsigned char* md
   return real(data, count, md, size, type, impl);
 }
 
-namespace leveret::config {
+namespace leveret::config::password_test {
 namespace {
 
 UserDefinition user(const std::string& hash,
@@ -118,4 +118,4 @@ TEST(Password, EveryPasswordVerifiesAgainstItsHashOnly) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::password_test

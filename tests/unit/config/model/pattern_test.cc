@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-namespace leveret::config {
+namespace leveret::config::pattern_test {
 namespace {
 
 Pattern pattern(const std::string& text) {
@@ -145,4 +145,4 @@ TEST(Pattern, ServesSeveralThreadsAtOnce) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::pattern_test

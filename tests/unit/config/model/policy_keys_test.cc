@@ -8,7 +8,7 @@
 
 #include "config/yaml/yaml_loader.h"
 
-namespace leveret::config {
+namespace leveret::config::policy_keys_test {
 namespace {
 
 // What the loader says about `policies` with this definition; empty: nothing.
@@ -131,4 +131,4 @@ TEST(PolicyKeys, OperatorsHaveFewer) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::policy_keys_test

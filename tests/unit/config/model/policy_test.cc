@@ -11,7 +11,7 @@
 
 #include "protocol/field_table.h"
 
-namespace leveret::config {
+namespace leveret::config::policy_test {
 namespace {
 
 using protocol::FieldTable;
@@ -313,4 +313,4 @@ TEST(PolicyIndex, FindsWhatTryingEveryPatternFinds) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::policy_test

@@ -8,7 +8,7 @@
 #include "config/model/effective_policy.h"
 #include "config/yaml/yaml_loader.h"
 
-namespace leveret::config {
+namespace leveret::config::redelivery_keys_test {
 namespace {
 
 using protocol::FieldTable;
@@ -193,4 +193,4 @@ TEST(RedeliveryKeys, NewPoliciesAreChecked) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::redelivery_keys_test

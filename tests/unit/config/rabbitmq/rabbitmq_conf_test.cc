@@ -6,7 +6,7 @@
 #include "config/rabbitmq/erlang_config.h"
 #include "config/yaml/yaml_loader.h"
 
-namespace leveret::config {
+namespace leveret::config::rabbitmq_conf_test {
 namespace {
 
 TEST(RabbitmqConf, AnAuthServiceHasRabbitmqsDefaults) {
@@ -67,4 +67,4 @@ TEST(ErlangConfig, FindsKeysButNotCommentsStringsOrInnerTuples) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::rabbitmq_conf_test

@@ -7,7 +7,7 @@
 #include "protocol/field_table.h"
 #include "tests/unit/config/yaml/yaml_error_cases.h"
 
-namespace leveret::config {
+namespace leveret::config::rabbitmq_files_test {
 namespace {
 
 constexpr const char* kExport = R"({
@@ -138,4 +138,4 @@ TEST(RabbitmqConfWithTls, KeepsThePlainPortAndAsksForCertificates) {
   EXPECT_TRUE(settings.tls->only_1_3);
 }
 
-}  // namespace leveret::config
+}  // namespace leveret::config::rabbitmq_files_test

@@ -5,7 +5,7 @@
 
 #include "config/yaml/yaml_loader.h"
 
-namespace leveret::config {
+namespace leveret::config::definition_warnings_test {
 namespace {
 
 // Expects one notice for each of `parts`, in that order, which contains it.
@@ -140,4 +140,4 @@ TEST(DefinitionWarnings, AProxyThatNothingUsesIsReported) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::definition_warnings_test

@@ -3,7 +3,7 @@
 
 #include "yaml_error_cases.h"
 
-namespace leveret::config::test {
+namespace leveret::config::test::yaml_cluster_test {
 namespace {
 
 std::string cluster_with(const std::string& more,
@@ -59,4 +59,4 @@ TEST(TheDigestsOfANode, DifferOnlyInKeysThatSaySomethingElse) {
 }
 
 }  // namespace
-}  // namespace leveret::config::test
+}  // namespace leveret::config::test::yaml_cluster_test

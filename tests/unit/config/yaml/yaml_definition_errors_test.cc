@@ -3,7 +3,7 @@
 
 #include "tests/unit/config/yaml/yaml_error_cases.h"
 
-namespace leveret::config {
+namespace leveret::config::yaml_definition_errors_test {
 namespace {
 
 using test::expect_errors;
@@ -280,4 +280,4 @@ TEST(YamlDefinitionErrors, MistakesInBindingsAreRefusedWithTheirPlace) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_definition_errors_test

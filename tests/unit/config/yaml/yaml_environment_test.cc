@@ -12,7 +12,7 @@
 #include "tests/unit/config/yaml/yaml_error_cases.h"
 
 // What a configuration takes from outside its file.
-namespace leveret::config {
+namespace leveret::config::yaml_environment_test {
 namespace {
 
 using test::error_of;
@@ -128,4 +128,4 @@ TEST(YamlEnvironment, TildeIsTheHomeDirectory) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_environment_test

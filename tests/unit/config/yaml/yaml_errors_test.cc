@@ -4,7 +4,7 @@
 #include "config/yaml/yaml_loader.h"
 #include "tests/unit/config/yaml/yaml_error_cases.h"
 
-namespace leveret::config {
+namespace leveret::config::yaml_errors_test {
 namespace {
 
 using test::error_of;
@@ -320,4 +320,4 @@ TEST(YamlErrors, FilesThatCannotBeReadAreNamed) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_errors_test

@@ -9,7 +9,7 @@
 
 // The forms in which people write one and the same thing. Each means what a reader would say it
 // means, or is refused with the cure.
-namespace leveret::config {
+namespace leveret::config::yaml_forms_test {
 namespace {
 
 using protocol::FieldTable;
@@ -402,4 +402,4 @@ TEST(YamlForms, AnchorsAndMergesWorkAsInComposeFiles) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_forms_test

@@ -7,7 +7,7 @@
 
 // Accidental changes that editors and people make to a YAML file. The file is still read, or the
 // error says how to fix it.
-namespace leveret::config {
+namespace leveret::config::yaml_hints_test {
 namespace {
 
 using test::expect_cures;
@@ -72,4 +72,4 @@ TEST(YamlHints, FilesOfEveryEditorAreRead) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_hints_test

@@ -9,7 +9,7 @@
 #include "config/model/password.h"
 #include "protocol/field_table.h"
 
-namespace leveret::config {
+namespace leveret::config::yaml_loader_test {
 namespace {
 
 using protocol::FieldTable;
@@ -294,4 +294,4 @@ TEST(YamlLoader, BlockAndFlowStyleMeanTheSame) {
 }
 
 }  // namespace
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_loader_test

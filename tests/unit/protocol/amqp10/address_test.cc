@@ -4,7 +4,7 @@
 #include <rapidcheck/gtest.h>
 #include <string>
 
-namespace leveret::protocol::amqp10 {
+namespace leveret::protocol::amqp10::address_test {
 namespace {
 
 TEST(Amqp10Address, VersionOneEscapesOnlySlashes) {
@@ -38,4 +38,4 @@ RC_GTEST_PROP(Amqp10Address, AnyNameSurvivesVersionTwo,
 }
 
 }  // namespace
-}  // namespace leveret::protocol::amqp10
+}  // namespace leveret::protocol::amqp10::address_test

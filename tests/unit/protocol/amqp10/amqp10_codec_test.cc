@@ -10,7 +10,7 @@
 #include "protocol/amqp10/performatives.h"
 #include "tests/unit/protocol/random_table.h"
 
-namespace leveret::protocol::amqp10::codec_test {
+namespace leveret::protocol::amqp10::amqp10_codec_test {
 namespace {
 
 std::string hex(const std::string& text) {
@@ -307,4 +307,4 @@ TEST(Amqp10FieldValues, ADeepTableBecomesAValidMap) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol::amqp10::codec_test
+}  // namespace leveret::protocol::amqp10::amqp10_codec_test

@@ -11,7 +11,7 @@
 #include "protocol/stomp/message_mapping.h"
 #include "protocol/stomp/negotiation.h"
 
-namespace leveret::protocol::stomp {
+namespace leveret::protocol::stomp::stomp_test {
 namespace {
 
 using namespace std::string_literals;
@@ -197,4 +197,4 @@ TEST(StompMessages, CannotSetTheHeadersOfTheBroker) {
 }
 
 }  // namespace
-}  // namespace leveret::protocol::stomp
+}  // namespace leveret::protocol::stomp::stomp_test

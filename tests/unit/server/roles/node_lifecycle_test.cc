@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace leveret::server {
+namespace leveret::server::node_lifecycle_test {
 namespace {
 
 using NodePhase = NodeLifecycle::Phase;
@@ -48,4 +48,4 @@ TEST(NodeLifecycle, AFailedBrokerMakesTheProcessExitWithItsCode) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::node_lifecycle_test

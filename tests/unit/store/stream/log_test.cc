@@ -11,7 +11,7 @@
 #include "tests/sim/sim_clock.h"
 #include "tests/unit/store/fake_disk.h"
 
-namespace leveret::queue::stream {
+namespace leveret::queue::stream::log_test {
 namespace {
 
 struct LogRig {
@@ -93,4 +93,4 @@ RC_GTEST_PROP(StreamLog, NeverThrottlesPublishersUntilATick, (std::uint64_t seed
 }
 
 }  // namespace
-}  // namespace leveret::queue::stream
+}  // namespace leveret::queue::stream::log_test

@@ -11,7 +11,7 @@
 #include "queue/stream/check.h"
 #include "tests/unit/store/fake_disk.h"
 
-namespace leveret::queue::stream {
+namespace leveret::queue::stream::segment_test {
 namespace {
 
 MessageRef with_filter_value(const std::string& value) {
@@ -95,4 +95,4 @@ TEST(StreamSegment, IsNotReadByAStartNorWhereAFilterCannotMatch) {
 
 }  // namespace
 
-}  // namespace leveret::queue::stream
+}  // namespace leveret::queue::stream::segment_test

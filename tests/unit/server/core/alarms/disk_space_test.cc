@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-namespace leveret::server {
+namespace leveret::server::disk_space_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -88,4 +88,4 @@ RC_GTEST_PROP(DiskSpace, AConstantFallIsSeenBeforeItHasPassedTheLimitByMuch, ())
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::disk_space_test

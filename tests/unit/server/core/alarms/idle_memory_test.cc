@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace leveret::server {
+namespace leveret::server::idle_memory_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -57,4 +57,4 @@ TEST_F(IdleMemoryTest, WhatIsNeededForOtherThingsIsTriedOnce) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::idle_memory_test

@@ -9,7 +9,7 @@
 #include "server/runtime/loop/system_clock.h"
 #include "tests/sim/sim_clock.h"
 
-namespace leveret::server {
+namespace leveret::server::login_test {
 namespace {
 
 Login plain_login(const std::string& user, const std::string& password, bool from_loopback) {
@@ -61,4 +61,4 @@ TEST(PasswordChecks, TakeARetryForAGuessOnlyIfItHasAnotherPassword) {
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::login_test

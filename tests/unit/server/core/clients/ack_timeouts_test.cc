@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::ack_timeouts_test {
 namespace {
 
 constexpr QueueId kQueue{1, 1, 0};
@@ -153,4 +153,4 @@ RC_GTEST_PROP(AckTimeouts, FindsNothingEarlyAndNothingLate, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::ack_timeouts_test

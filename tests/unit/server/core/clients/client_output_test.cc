@@ -8,7 +8,7 @@
 
 #include "tests/unit/server/core/clients/fake_transport.h"
 
-namespace leveret::server {
+namespace leveret::server::client_output_test {
 namespace {
 
 struct ClientOutputTest : testing::Test {
@@ -97,4 +97,4 @@ TEST_F(ClientOutputTest, WhatTheSocketDoesNotTakeWaitsForItsEvent) {
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::client_output_test

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::confirms_test {
 namespace {
 
 // "ack 3", "ack 3 multiple", "nack 2".
@@ -201,4 +201,4 @@ RC_GTEST_PROP(ConfirmsProperty, EveryTagIsToldOnceAndTruly, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::confirms_test

@@ -14,7 +14,7 @@
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"
 
-namespace leveret::server {
+namespace leveret::server::loop_connections_test {
 namespace {
 
 // A socket that gives a hundred bytes a read, however many it has.
@@ -77,4 +77,4 @@ TEST(LoopConnections, EveryLoopTellsTheStateOfItsOwn) {
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::loop_connections_test

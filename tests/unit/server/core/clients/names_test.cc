@@ -8,7 +8,7 @@
 
 #include "server/core/clients/direct_reply.h"
 
-namespace leveret::server {
+namespace leveret::server::names_test {
 namespace {
 
 constexpr std::string_view kBase64Url =
@@ -74,4 +74,4 @@ RC_GTEST_PROP(DirectReplyProperty, GarbageIsNeverTakenForAnotherName, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::names_test

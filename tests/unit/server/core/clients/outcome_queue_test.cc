@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::outcome_queue_test {
 namespace {
 
 RC_GTEST_PROP(OutcomeQueue, AnswersInOrderWhenAllOutcomesHaveCome, ()) {
@@ -43,4 +43,4 @@ RC_GTEST_PROP(OutcomeQueue, AnswersInOrderWhenAllOutcomesHaveCome, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::outcome_queue_test

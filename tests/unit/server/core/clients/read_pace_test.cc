@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-namespace leveret::server {
+namespace leveret::server::read_pace_test {
 namespace {
 
 // A client as a millisecond shows it.
@@ -141,4 +141,4 @@ RC_GTEST_FIXTURE_PROP(ReadPaceTest, AClientWithASmallWindowIsBatchedForUnderTwoP
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::read_pace_test

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::route_cache_test {
 namespace {
 
 std::vector<QueueId> queues(std::uint32_t count) {
@@ -78,4 +78,4 @@ RC_GTEST_PROP(RouteCacheProperty, NeverAnswersForSomethingElse, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::route_cache_test

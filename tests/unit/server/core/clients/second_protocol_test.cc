@@ -18,7 +18,7 @@
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"
 
-namespace leveret::server {
+namespace leveret::server::second_protocol_test {
 namespace {
 
 class LineConnection final : public SocketConnection {
@@ -200,4 +200,4 @@ TEST_F(SecondProtocol, IsBlockedByAnAlarm) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::second_protocol_test

@@ -9,7 +9,7 @@
 
 #include "tests/unit/server/core/clients/fake_transport.h"
 
-namespace leveret::server {
+namespace leveret::server::socket_input_test {
 namespace {
 
 struct SocketInputTest : testing::Test {
@@ -54,4 +54,4 @@ RC_GTEST_FIXTURE_PROP(SocketInputTest, AllFramesArriveHoweverShortTheReads, ()) 
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::socket_input_test

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::unacked_deliveries_test {
 namespace {
 
 UnackedDeliveries::Entry entry(std::uint64_t tag) {
@@ -163,4 +163,4 @@ RC_GTEST_PROP(UnackedDeliveriesProperty, AreAMapByTag, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::unacked_deliveries_test

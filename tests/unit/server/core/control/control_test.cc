@@ -12,7 +12,7 @@
 #include "server/core/queues/loop_routes.h"
 #include "tests/unit/server/running_broker.h"
 
-namespace leveret::server {
+namespace leveret::server::control_test {
 namespace {
 
 // What the control loop does when requests come close together, which clients can only provoke by
@@ -136,4 +136,4 @@ TEST_F(ControlTest, MessagesFindAQueueWhoseDeletionIsRefusedAllTheTime) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::control_test

@@ -8,7 +8,7 @@
 #include "server/core/control/queues.h"
 #include "tests/unit/server/running_broker.h"
 
-namespace leveret::server {
+namespace leveret::server::load_test {
 namespace {
 
 TEST(ControlLoad, AQueueWithArgumentsThatAreNoLongerValidIsStillThereForItsMessages) {
@@ -34,4 +34,4 @@ TEST(ControlLoad, AQueueWithArgumentsThatAreNoLongerValidIsStillThereForItsMessa
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::load_test

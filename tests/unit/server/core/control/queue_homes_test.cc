@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::queue_homes_test {
 namespace {
 
 TEST(QueueHomes, NoLoopGetsMoreThanTwiceItsShareOfTheFirstQueuesOfSets) {
@@ -33,4 +33,4 @@ TEST(QueueHomes, OnlyAFewTemporaryQueuesStayWithTheirClient) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::queue_homes_test

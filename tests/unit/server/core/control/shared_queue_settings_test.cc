@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::shared_queue_settings_test {
 namespace {
 
 TEST(SharedQueueSettings, EqualValuesShareTheirMemoryUntilOneChanges) {
@@ -27,4 +27,4 @@ TEST(SharedQueueSettings, ManyDifferentValuesAreAllKept) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::shared_queue_settings_test

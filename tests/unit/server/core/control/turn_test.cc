@@ -8,7 +8,7 @@
 #include "server/core/control/queues.h"
 #include "tests/unit/server/running_broker.h"
 
-namespace leveret::server {
+namespace leveret::server::turn_test {
 namespace {
 
 TEST(Turn, ARepeatedDeclareWaitsForOtherLoopsOnlyWhileAChangeIsPending) {
@@ -48,4 +48,4 @@ TEST(Turn, ARepeatedDeclareWaitsForOtherLoopsOnlyWhileAChangeIsPending) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::turn_test

@@ -17,7 +17,7 @@
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"
 
-namespace leveret::server {
+namespace leveret::server::vhosts_test {
 namespace {
 
 std::atomic<bool> database_disk_is_full{false};
@@ -181,4 +181,4 @@ INSTANTIATE_TEST_SUITE_P(OneAndTwo, VhostsTest, testing::Values(1, 2));
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::vhosts_test

@@ -7,7 +7,7 @@
 #include <rapidcheck/gtest.h>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::series_test {
 namespace {
 
 RC_GTEST_PROP(SeriesProperty, IsExactAtTheStepsOfEachTierInBoundedMemory,
@@ -33,4 +33,4 @@ RC_GTEST_PROP(SeriesProperty, IsExactAtTheStepsOfEachTierInBoundedMemory,
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::series_test

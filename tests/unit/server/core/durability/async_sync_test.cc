@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::async_sync_test {
 namespace {
 
 RC_GTEST_PROP(AsyncSync, RunsOneSyncAtATimeAndCoversEveryRequest,
@@ -56,4 +56,4 @@ TEST(AsyncSync, ASyncMayEndAfterItsOwnerHasStopped) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::async_sync_test

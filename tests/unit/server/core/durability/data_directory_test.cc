@@ -10,7 +10,7 @@
 
 #include "queue/store/format_file.h"
 
-namespace leveret::server {
+namespace leveret::server::data_directory_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -105,4 +105,4 @@ TEST_F(DataDirectoryTest, WithADamagedFormatIsUsed) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::data_directory_test

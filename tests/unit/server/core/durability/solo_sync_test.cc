@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace leveret::server {
+namespace leveret::server::solo_sync_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -69,4 +69,4 @@ TEST_F(SoloSyncTest, TheSlowerASyncTheLongerTheDiskIsLeftToItsThread) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::solo_sync_test

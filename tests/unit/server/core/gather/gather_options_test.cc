@@ -7,7 +7,7 @@
 
 #include "server/core/gather/gather_address.h"
 
-namespace leveret::server {
+namespace leveret::server::gather_options_test {
 namespace {
 
 using Headers = protocol::FieldTableBuilder;
@@ -84,4 +84,4 @@ TEST(GatherAddress, AddressesAreUniqueAndCanBeParsed) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::gather_options_test

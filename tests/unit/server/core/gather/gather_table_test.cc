@@ -10,7 +10,7 @@
 
 #include "protocol/properties.h"
 
-namespace leveret::server {
+namespace leveret::server::gather_table_test {
 namespace {
 
 using protocol::FieldTable;
@@ -289,4 +289,4 @@ TEST(GatherTable, NumbersAreBetterThanTextAndTextIsBetterThanNoValue) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::gather_table_test

@@ -5,7 +5,7 @@
 
 #include "server/core/gather/json_syntax.h"
 
-namespace leveret::server {
+namespace leveret::server::reply_json_test {
 namespace {
 
 queue::MessageRef bare_reply(std::string_view body) {
@@ -58,4 +58,4 @@ TEST(ReplyJson, AnElementIsAppendedCompletelyOrNotAtAll) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::reply_json_test

@@ -9,7 +9,7 @@
 #include "protocol/field_table.h"
 #include "protocol/properties.h"
 
-namespace leveret::server {
+namespace leveret::server::death_history_test {
 namespace {
 
 using protocol::FieldTable;
@@ -253,4 +253,4 @@ TEST(DeathCycle, RejectionFromBeforeDoesNot) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::death_history_test

@@ -7,7 +7,7 @@
 #include "protocol/field_table.h"
 #include "protocol/properties.h"
 
-namespace leveret::server {
+namespace leveret::server::delayed_message_test {
 namespace {
 
 using protocol::FieldTable;
@@ -44,4 +44,4 @@ TEST(DelayedMessage, KeepsAHeaderOfThatNameThatIsNoDelay) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::delayed_message_test

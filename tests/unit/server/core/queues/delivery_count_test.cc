@@ -6,7 +6,7 @@
 
 #include "protocol/properties.h"
 
-namespace leveret::server {
+namespace leveret::server::delivery_count_test {
 namespace {
 
 using protocol::BasicProperties;
@@ -73,4 +73,4 @@ TEST(DeliveryCount, LeavesTheMessageInTheQueueAsItWasPublished) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::delivery_count_test

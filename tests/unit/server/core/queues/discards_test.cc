@@ -8,7 +8,7 @@
 #include "server/core/queues/queue_identity.h"
 #include "tests/sim/sim_clock.h"
 
-namespace leveret::server {
+namespace leveret::server::discards_test {
 namespace {
 
 TEST(Discards, DropsThatTheSettingsIntendAreNoLoss) {
@@ -67,4 +67,4 @@ TEST(LossRegister, ForgetsTheOldestSitesAtItsLimitAndKeepsTheirTotals) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::discards_test

@@ -11,7 +11,7 @@
 #include "exchange/route_builder.h"
 #include "exchange/router.h"
 
-namespace leveret::server {
+namespace leveret::server::exchange_tallies_test {
 namespace {
 
 struct ExchangeTalliesTest : testing::Test {
@@ -85,4 +85,4 @@ RC_GTEST_PROP(ExchangeTalliesProperty, KeepsTheLatestDistinctKeysAndCountsAll, (
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::exchange_tallies_test

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <string>
 
-namespace leveret::server {
+namespace leveret::server::message_history_test {
 namespace {
 
 queue::MessageRef message(const std::string& body) {
@@ -36,4 +36,4 @@ TEST(MessageHistory, LeavesOutWhatTookTheNewRoutes) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::message_history_test

@@ -7,7 +7,7 @@
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"
 
-namespace leveret::server {
+namespace leveret::server::queue_deletion_test {
 namespace {
 
 // The store has forgotten the queue, and what becomes of it is not decided yet: for as long as the
@@ -134,4 +134,4 @@ TEST_P(QueueDeletion, ConnectionThatEndsWhileItsConsumerWaitsLeavesNone) {
 INSTANTIATE_TEST_SUITE_P(OneAndTwo, QueueDeletion, testing::Values(1, 2));
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::queue_deletion_test

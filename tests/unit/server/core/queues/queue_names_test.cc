@@ -8,7 +8,7 @@
 
 #include "exchange/route_builder.h"
 
-namespace leveret::server {
+namespace leveret::server::queue_names_test {
 namespace {
 
 RC_GTEST_PROP(QueueNames, KnowExactlyTheQueuesOfTheLastSnapshot,
@@ -33,4 +33,4 @@ RC_GTEST_PROP(QueueNames, KnowExactlyTheQueuesOfTheLastSnapshot,
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::queue_names_test

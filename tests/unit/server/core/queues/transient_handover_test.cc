@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace leveret::server {
+namespace leveret::server::transient_handover_test {
 namespace {
 
 TEST(HandoverLimit, DropsNothingUpToTheLimit) {
@@ -25,4 +25,4 @@ TEST(HandoverLimit, AnyExcessIsReported) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::transient_handover_test

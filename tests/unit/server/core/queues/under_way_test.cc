@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::under_way_test {
 namespace {
 
 TEST(UnderWay, WithNothingUnderWayNobodyWaits) {
@@ -32,4 +32,4 @@ TEST(UnderWay, WhatBeginsLaterKeepsNobodyWaiting) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::under_way_test

@@ -10,7 +10,7 @@
 #include "server/core/rate_limits/publish_account.h"
 #include "server/core/rate_limits/publish_rates.h"
 
-namespace leveret::server {
+namespace leveret::server::token_bucket_test {
 namespace {
 
 constexpr MonotonicMs kStart = 1000000;
@@ -202,4 +202,4 @@ TEST(PublishRates, AReloadKeepsTheBucketOfALimitThatStays) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::token_bucket_test

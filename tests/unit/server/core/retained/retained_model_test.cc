@@ -7,7 +7,7 @@
 #include "retained_rig.h"
 #include "server/core/retained/topic_scan.h"
 
-namespace leveret::server::retained {
+namespace leveret::server::retained::retained_model_test {
 namespace {
 
 std::vector<std::string> levels_of(const std::string& text) {
@@ -165,4 +165,4 @@ RC_GTEST_PROP(RetainedStoreModel, BehavesLikeAMapAcrossRestartsExpiryAndDeletedV
 }
 
 }  // namespace
-}  // namespace leveret::server::retained
+}  // namespace leveret::server::retained::retained_model_test

@@ -9,7 +9,7 @@
 #include "server/tools/store_check/retained_check.h"
 #include "tests/unit/store/fake_disk.h"
 
-namespace leveret::server::retained {
+namespace leveret::server::retained::retained_store_test {
 namespace {
 
 using Lines = std::vector<std::string>;
@@ -209,4 +209,4 @@ TEST(RetainedCheck, RefusesTheFormatOfALaterRelease) {
 }
 
 }  // namespace
-}  // namespace leveret::server::retained
+}  // namespace leveret::server::retained::retained_store_test

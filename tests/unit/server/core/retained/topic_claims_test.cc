@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <gtest/gtest.h>
 
-namespace leveret::server::retained {
+namespace leveret::server::retained::topic_claims_test {
 namespace {
 
 TEST(TopicClaims, ATopicIsFreeAfterTheLastRoundThatHasClaimedIt) {
@@ -37,4 +37,4 @@ TEST(TopicClaims, BusyLoopsTakeTurns) {
 }
 
 }  // namespace
-}  // namespace leveret::server::retained
+}  // namespace leveret::server::retained::topic_claims_test

@@ -10,7 +10,7 @@
 #include "protocol/methods.h"
 #include "protocol/properties.h"
 
-namespace leveret::server {
+namespace leveret::server::message_frames_test {
 namespace {
 
 struct Sent {
@@ -209,4 +209,4 @@ TEST(MessageFrames, OneMessageOnTwoChannelsKeepsEachChannelsNumber) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::message_frames_test

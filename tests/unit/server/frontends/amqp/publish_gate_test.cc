@@ -12,7 +12,7 @@
 #include "server/runtime/loop/loop.h"
 #include "tests/sim/sim_clock.h"
 
-namespace leveret::server {
+namespace leveret::server::publish_gate_test {
 namespace {
 
 using Verdict = PublishThrottle::Verdict;
@@ -99,4 +99,4 @@ TEST_F(PublishGateTest, APublisherOverItsRateJoinsTheLineOnceAndGoesOnWhenCalled
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::publish_gate_test

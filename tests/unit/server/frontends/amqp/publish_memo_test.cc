@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <string>
 
-namespace leveret::server {
+namespace leveret::server::publish_memo_test {
 namespace {
 
 constexpr RouteVersions kVersions{1, 1};
@@ -61,4 +61,4 @@ TEST(PublishMemo, TheLastOnePutCounts) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::publish_memo_test

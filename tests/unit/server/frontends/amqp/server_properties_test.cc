@@ -7,7 +7,7 @@
 #include "config/rabbitmq/compatible_version.h"
 #include "protocol/field_table.h"
 
-namespace leveret::server {
+namespace leveret::server::server_properties_test {
 namespace {
 
 TEST(ServerProperties, AreAValidTable) {
@@ -43,4 +43,4 @@ TEST(ServerProperties, NameTheBrokerAndWhatClientsBranchOn) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::server_properties_test

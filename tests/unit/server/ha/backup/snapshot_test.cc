@@ -7,7 +7,7 @@
 #include "server/ha/backup/snapshot_disk.h"
 #include "tests/unit/store/fake_disk.h"
 
-namespace leveret::backup {
+namespace leveret::backup::snapshot_test {
 namespace {
 
 using Contents = std::map<std::string, std::string>;
@@ -88,4 +88,4 @@ TEST(ASnapshot, FailsWhenItWouldExceedALimit) {
 }
 
 }  // namespace
-}  // namespace leveret::backup
+}  // namespace leveret::backup::snapshot_test

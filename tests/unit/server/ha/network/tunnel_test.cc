@@ -10,7 +10,7 @@
 #include "server/ha/network/tunnel_ends.h"
 #include "server/runtime/net/tcp_transport.h"
 
-namespace leveret::server {
+namespace leveret::server::tunnel_test {
 namespace {
 
 // A session that trusted peer().tls would leave decrypted bytes of a plain client unread.
@@ -88,4 +88,4 @@ TEST(Tunnel, AFollowerThatSendsNoNameIsRecognizedByItsHost) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::tunnel_test

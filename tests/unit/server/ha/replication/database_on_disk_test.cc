@@ -8,7 +8,7 @@
 #include "server/ha/replication/tapped_disk.h"
 #include "tests/unit/config/metadata/metadata_test_database.h"
 
-namespace leveret::replication {
+namespace leveret::replication::database_on_disk_test {
 namespace {
 
 TEST(TheDefinitions, ChangeOnlyThroughTheDiskAlsoWhenADamagedCopyIsRestored) {
@@ -39,4 +39,4 @@ TEST(TheDefinitions, ChangeOnlyThroughTheDiskAlsoWhenADamagedCopyIsRestored) {
 }
 
 }  // namespace
-}  // namespace leveret::replication
+}  // namespace leveret::replication::database_on_disk_test

@@ -9,7 +9,7 @@
 #include "rig.h"
 #include "server/ha/replication/mirrored_file.h"
 
-namespace leveret::replication {
+namespace leveret::replication::entry_log_test {
 namespace {
 
 using queue::store::below, queue::store::FakeDisk, queue::store::Random;
@@ -145,4 +145,4 @@ TEST(MirroredFile, SurvivesDamageToOneCopyAndThrowsWhenBothAreDamaged) {
 }
 
 }  // namespace
-}  // namespace leveret::replication
+}  // namespace leveret::replication::entry_log_test

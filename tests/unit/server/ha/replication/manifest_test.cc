@@ -7,7 +7,7 @@
 #include "server/ha/replication/checkpoint_file.h"
 #include "tests/unit/server/ha/replication/rig.h"
 
-namespace leveret::replication {
+namespace leveret::replication::manifest_test {
 namespace {
 
 using queue::store::FakeDisk;
@@ -99,4 +99,4 @@ TEST(Manifest, IsAbsentFromTheCheckpointOfAnEarlierRelease) {
 }
 
 }  // namespace
-}  // namespace leveret::replication
+}  // namespace leveret::replication::manifest_test

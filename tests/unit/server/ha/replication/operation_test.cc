@@ -7,7 +7,7 @@
 #include "server/ha/replication/applier.h"
 #include "server/ha/replication/snapshot_source.h"
 
-namespace leveret::replication {
+namespace leveret::replication::operation_test {
 namespace {
 
 using enum Operation::Type;
@@ -62,4 +62,4 @@ TEST(ABatchInPieces, IsAppliedCompletelyOrNotAtAllIfItsLeaderDies) {
 }
 
 }  // namespace
-}  // namespace leveret::replication
+}  // namespace leveret::replication::operation_test

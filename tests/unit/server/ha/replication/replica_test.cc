@@ -8,7 +8,7 @@
 #include "server/ha/cluster/cluster_disk.h"
 #include "server/ha/cluster/messages.h"
 
-namespace leveret::replication {
+namespace leveret::replication::replica_test {
 namespace {
 
 TEST(Replica, DefersSmallEntriesUntilATickButNotTheFirstOfATerm) {
@@ -60,4 +60,4 @@ RC_GTEST_PROP(RaftMessage, IsItsHeadFollowedByItsLastPayload,
 }
 
 }  // namespace
-}  // namespace leveret::replication
+}  // namespace leveret::replication::replica_test

@@ -10,7 +10,7 @@
 #include "rig.h"
 #include "server/ha/replication/tapped_disk.h"
 
-namespace leveret::replication {
+namespace leveret::replication::warm_standby_test {
 namespace {
 
 using queue::store::below, queue::store::FakeDisk, queue::store::Random;
@@ -140,4 +140,4 @@ TEST(Backlog, KeepsNothingWhileNobodyFollows) {
 }
 
 }  // namespace
-}  // namespace leveret::replication
+}  // namespace leveret::replication::warm_standby_test

@@ -12,7 +12,7 @@
 #include "server/links/federation/received_from.h"
 #include "server/links/transfer/properties.h"
 
-namespace leveret::server {
+namespace leveret::server::hops_test {
 namespace {
 
 std::string any_federated_site() {
@@ -64,4 +64,4 @@ TEST(FederationHops, TheLinkQueueHasRabbitMqsNameIfThatFits) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::hops_test

@@ -5,7 +5,7 @@
 
 #include "protocol/field_table.h"
 
-namespace leveret::server {
+namespace leveret::server::position_test {
 namespace {
 
 // The rows are spelled out, because they are the format of existing data directories.
@@ -28,4 +28,4 @@ TEST(ShovelPosition, ReadsStoredRowsAndIgnoresAnUnknownKind) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::position_test

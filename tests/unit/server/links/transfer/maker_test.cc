@@ -7,7 +7,7 @@
 
 #include "protocol/field_table.h"
 
-namespace leveret::server {
+namespace leveret::server::maker_test {
 namespace {
 
 // The user "ann" has made a shovel from the queue "in" to the exchange "out". Nothing connects.
@@ -80,4 +80,4 @@ TEST_F(ShovelRightsTest, TheMakerSurvivesExportAndImport) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::maker_test

@@ -16,7 +16,7 @@
 
 #include "protocol/properties.h"
 
-namespace leveret::server {
+namespace leveret::server::outbox_test {
 namespace {
 
 void hold_in(ShovelOutbox& outbox, const ShovelMessage& message) {
@@ -174,4 +174,4 @@ TEST(ShovelOutbox, TakesOneMessageOfAnySizeAndThenHasNoRoom) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::outbox_test

@@ -7,7 +7,7 @@
 #include "protocol/properties.h"
 #include "server/runtime/json/fields.h"
 
-namespace leveret::server {
+namespace leveret::server::properties_test {
 namespace {
 
 std::string table_from_json(const char* json) {
@@ -56,4 +56,4 @@ TEST(ShovelProperties, MalformedPropertiesAreForwardedUnchanged) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::properties_test

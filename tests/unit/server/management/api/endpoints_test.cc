@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::endpoints_test {
 namespace {
 
 using PathParameters = std::map<std::string, std::string>;
@@ -36,4 +36,4 @@ TEST(Endpoints, OnlyAPostThatChangesNothingIsReadOnly) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::endpoints_test

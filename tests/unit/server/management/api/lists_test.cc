@@ -5,7 +5,7 @@
 #include <rapidcheck/gtest.h>
 #include <string>
 
-namespace leveret::server {
+namespace leveret::server::lists_test {
 namespace {
 
 // Writes a row as Listing does for sort=stats.value, and reads its key.
@@ -35,4 +35,4 @@ TEST(SortKey, AMissingColumnSortsLikeZeroAndAnArrayByItsText) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::lists_test

@@ -10,7 +10,7 @@
 #include "protocol/properties.h"
 #include "server/runtime/json/writer.h"
 
-namespace leveret::server {
+namespace leveret::server::message_filter_test {
 namespace {
 
 queue::Entry entry_to_filter(std::uint64_t id, const std::string& exchange, const std::string& key,
@@ -81,4 +81,4 @@ TEST(MessageFilter, FindsTheLatestAndTheFirstDeathAmongMalformedEntries) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::message_filter_test

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::flow_map_test {
 namespace {
 
 RC_GTEST_PROP(FlowMapGroups, AreFewAndOpeningOneAlwaysGetsFurther,
@@ -46,4 +46,4 @@ RC_GTEST_PROP(FlowMapRates, AreTheTruthOrAboveItAndSayWhich, ()) {
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::flow_map_test

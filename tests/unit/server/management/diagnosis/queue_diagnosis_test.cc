@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 #include <memory>
 
-namespace leveret::server {
+namespace leveret::server::queue_diagnosis_test {
 namespace {
 
 // A queue of an hour's age, with the counts of a minute ago in `before`.
@@ -110,4 +110,4 @@ TEST_F(QueueDiagnosisTest, AnOldLossDoesNotHideThePresentState) {
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::queue_diagnosis_test

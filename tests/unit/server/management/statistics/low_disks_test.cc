@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <string>
 
-namespace leveret::server {
+namespace leveret::server::low_disks_test {
 namespace {
 
 TEST(LowDisks, NamesTheVotersBelowTheLimitAfterTheReserveFullestFirst) {
@@ -32,4 +32,4 @@ TEST(LowDisks, NamesTheVotersBelowTheLimitAfterTheReserveFullestFirst) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::low_disks_test

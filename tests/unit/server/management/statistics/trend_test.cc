@@ -8,7 +8,7 @@
 #include <rapidcheck/gtest.h>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::trend_test {
 namespace {
 
 constexpr std::array kEveryTick{Series::Tier{1, 1000}};
@@ -52,4 +52,4 @@ TEST(Trend, AddsUpItsSeriesAndKnowsSinceWhenItIsIdle) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::trend_test

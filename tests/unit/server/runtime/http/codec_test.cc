@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::codec_test {
 namespace {
 
 using RequestReader = HttpReader<HttpRequest>;
@@ -167,4 +167,4 @@ TEST(HttpCodec, DatesAreInGmt) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::codec_test

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::fair_queue_test {
 namespace {
 
 using Numbers = std::vector<std::uint64_t>;
@@ -70,4 +70,4 @@ TEST(FairQueue, TheWaitingLimitAppliesToEachOwner) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::fair_queue_test

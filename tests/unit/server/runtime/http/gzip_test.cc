@@ -5,7 +5,7 @@
 #include <string>
 #include <zlib.h>
 
-namespace leveret::server {
+namespace leveret::server::gzip_test {
 namespace {
 
 HttpResponse response_for_encodings(const std::string& accepted, const std::string& body) {
@@ -66,4 +66,4 @@ TEST(Gzip, LeavesABodyThatWouldGrow) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::gzip_test

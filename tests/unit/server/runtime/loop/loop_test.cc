@@ -6,7 +6,7 @@
 #include "server/runtime/loop/ask.h"
 #include "tests/sim/sim_clock.h"
 
-namespace leveret::server {
+namespace leveret::server::loop_test {
 namespace {
 
 struct LoopTest : testing::Test {
@@ -89,4 +89,4 @@ TEST(LoopAffinityDeathTest, ACallFromAnotherLoopEndsTheProcess) {
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::loop_test

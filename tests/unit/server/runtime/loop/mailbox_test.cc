@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::mailbox_test {
 namespace {
 
 TEST(Mailbox, EmptyOneHasNothing) {
@@ -80,4 +80,4 @@ TEST(Mailbox, EachProducersMailArrivesOnceAndInOrder) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::mailbox_test

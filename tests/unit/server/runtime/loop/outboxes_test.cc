@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::outboxes_test {
 namespace {
 
 constexpr std::uint16_t kControl = 2;
@@ -57,4 +57,4 @@ TEST(Outboxes, WhatCannotBeDeliveredYetStaysInOrder) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::outboxes_test

@@ -18,7 +18,7 @@
 #include "server/runtime/loop/workers.h"
 #include "server/runtime/process/logging.h"
 
-namespace leveret::server {
+namespace leveret::server::socket_test {
 namespace {
 
 struct SocketTest : testing::Test {
@@ -139,4 +139,4 @@ TEST(ThreadDeathTest, AnEscapingExceptionIsLoggedWithItsThread) {
 
 }  // namespace
 
-}  // namespace leveret::server
+}  // namespace leveret::server::socket_test

@@ -7,7 +7,7 @@
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/loop/system_clock.h"
 
-namespace leveret::server {
+namespace leveret::server::timers_test {
 namespace {
 
 TEST(Timers, CancellingFreesTheTaskAtOnce) {
@@ -38,4 +38,4 @@ TEST(Timers, ATaskMayCancelOneThatIsDueWithIt) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::timers_test

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::listen_address_test {
 namespace {
 
 std::vector<std::string> addresses(const std::string& text) {
@@ -40,4 +40,4 @@ TEST(ListenAddress, ThatNoHostHasIsAnErrorThatNamesIt) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::listen_address_test

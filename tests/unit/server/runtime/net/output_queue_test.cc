@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::output_queue_test {
 namespace {
 
 queue::MessageRef message_of(const std::string& body) {
@@ -144,4 +144,4 @@ RC_GTEST_PROP(OutputQueueProperty, RandomPiecesGiveTheSameBytes, ()) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::output_queue_test

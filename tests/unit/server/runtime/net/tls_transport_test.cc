@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <utility>
 
-namespace leveret::server {
+namespace leveret::server::tls_transport_test {
 namespace {
 
 // Two ends on a Unix socket pair, where written bytes can be read at once. A shared secret stands
@@ -187,4 +187,4 @@ TEST_F(TlsTransportTest, ACorruptRecordEndsTheConnectionWithAReason) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::tls_transport_test

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace leveret::server {
+namespace leveret::server::options_test {
 namespace {
 
 using Action = Options::Action;
@@ -221,4 +221,4 @@ TEST_F(Environment, DoesNothingWhereTheFileNamesUsers) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::options_test

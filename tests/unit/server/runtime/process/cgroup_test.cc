@@ -10,7 +10,7 @@
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/processors.h"
 
-namespace leveret::server {
+namespace leveret::server::cgroup_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -140,4 +140,4 @@ TEST(Memory, IsWhatTheMachineHasAtMost) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::cgroup_test

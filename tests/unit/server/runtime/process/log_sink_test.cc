@@ -11,7 +11,7 @@
 #include <string>
 #include <sys/stat.h>
 
-namespace leveret::server {
+namespace leveret::server::log_sink_test {
 namespace {
 
 namespace fs = std::filesystem;
@@ -124,4 +124,4 @@ TEST_F(Log, TellsHowManyLinesWereLostToASlowReader) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::log_sink_test

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
-namespace leveret::server {
+namespace leveret::server::memory_plan_test {
 namespace {
 
 constexpr std::uint64_t kMebibyte = 1024 * 1024;
@@ -41,4 +41,4 @@ RC_GTEST_PROP(MemoryPlanProperty, PagingBeginsBeforeDeliveriesAreHeldAndTheseBef
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::memory_plan_test

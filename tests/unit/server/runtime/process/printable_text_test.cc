@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace leveret::server {
+namespace leveret::server::printable_text_test {
 namespace {
 
 std::string printable(std::string_view text) {
@@ -44,4 +44,4 @@ TEST(PrintableText, ShowsBytesThatAreNotUtf8) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::printable_text_test

@@ -11,7 +11,7 @@
 #include "protocol/utf8.h"
 #include "tests/unit/server/runtime/websocket/scripted_socket.h"
 
-namespace leveret::server::websocket {
+namespace leveret::server::websocket::websocket_transport_test {
 namespace {
 
 using Carried = config::ListenerProtocol;
@@ -149,4 +149,4 @@ TEST(WebSocket, PayloadBeforeACloseFrameIsReadBeforeTheEnd) {
 }
 
 }  // namespace
-}  // namespace leveret::server::websocket
+}  // namespace leveret::server::websocket::websocket_transport_test

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <set>
 
-namespace leveret::ctl {
+namespace leveret::ctl::command_table_test {
 namespace {
 
 TEST(CtlCommandTable, EveryCommandIsDocumentedAndHasAUniqueName) {
@@ -61,4 +61,4 @@ TEST(CtlInvocation, EncodesNamesInPathsAndRefusesEmptyOnes) {
 }
 
 }  // namespace
-}  // namespace leveret::ctl
+}  // namespace leveret::ctl::command_table_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace leveret::ctl {
+namespace leveret::ctl::errors_test {
 namespace {
 
 std::string json_error(decltype(parse_json_object) parse, std::string_view text) {
@@ -47,4 +47,4 @@ TEST(CtlErrors, SuggestsOnlyNearNamesAndEscapesThem) {
 }
 
 }  // namespace
-}  // namespace leveret::ctl
+}  // namespace leveret::ctl::errors_test

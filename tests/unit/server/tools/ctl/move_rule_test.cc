@@ -10,7 +10,7 @@
 #include "server/tools/ctl/migrate/balance.h"
 #include "server/tools/ctl/migrate/job.h"
 
-namespace leveret::ctl::migration {
+namespace leveret::ctl::migration::move_rule_test {
 namespace {
 
 TEST(MoveRule, AQueueMovesOnlyIfItsReadersHaveMovedOrAllClientsHaveLeftOrItIsNamed) {
@@ -116,4 +116,4 @@ TEST(MigrationBalance, AfterACrashTheBacklogIsComparedWithWhatHasArrived) {
 }
 
 }  // namespace
-}  // namespace leveret::ctl::migration
+}  // namespace leveret::ctl::migration::move_rule_test

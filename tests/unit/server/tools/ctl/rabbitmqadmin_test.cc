@@ -4,7 +4,7 @@
 #include "server/tools/ctl/rabbitmqadmin/request.h"
 #include "server/tools/ctl/rabbitmqadmin/syntaxes.h"
 
-namespace leveret::ctl {
+namespace leveret::ctl::rabbitmqadmin_test {
 namespace {
 
 TEST(CtlRabbitmqadmin, TellsTheTwoSyntaxesApart) {
@@ -24,4 +24,4 @@ TEST(CtlRabbitmqadmin, APathNeedsAllOfItsArguments) {
 }
 
 }  // namespace
-}  // namespace leveret::ctl
+}  // namespace leveret::ctl::rabbitmqadmin_test

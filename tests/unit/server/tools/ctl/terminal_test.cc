@@ -4,7 +4,7 @@
 
 #include "server/tools/ctl/table.h"
 
-namespace leveret::ctl {
+namespace leveret::ctl::terminal_test {
 namespace {
 
 TEST(CtlTerminal, KeepsOnlyLineFeedsAndTabs) {
@@ -30,4 +30,4 @@ TEST(CtlTerminal, AlignsColumnsWithoutTrailingSpaces) {
 }
 
 }  // namespace
-}  // namespace leveret::ctl
+}  // namespace leveret::ctl::terminal_test

@@ -4,7 +4,7 @@
 
 #include "server/tools/ctl/views/top_view.h"
 
-namespace leveret::ctl {
+namespace leveret::ctl::views_test {
 namespace {
 
 TEST(CtlMessageView, ShowsNestedHeadersAndIndentsTheBody) {
@@ -67,4 +67,4 @@ TEST(CtlTopView, WrapsAFindingInsteadOfCuttingIt) {
 }
 
 }  // namespace
-}  // namespace leveret::ctl
+}  // namespace leveret::ctl::views_test

@@ -2,7 +2,7 @@
 
 #include "server/tools/store_check/check_store_report.h"
 
-namespace leveret::server {
+namespace leveret::server::check_store_test {
 namespace {
 
 using queue::store::FileUse;
@@ -85,4 +85,4 @@ TEST(CheckStoreReport, JsonSaysTheSame) {
 }
 
 }  // namespace
-}  // namespace leveret::server
+}  // namespace leveret::server::check_store_test
