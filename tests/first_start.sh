@@ -14,7 +14,7 @@ echo 'cluster: {name: x, node: a, nodes: {a: localhost}, secret: 0123456789abcde
 { server/run.sh --check-config --config "$work/cluster.yaml" 2>&1 || true; } | grep 'built without clusters'
 
 : >"$work/log"
-server/run.sh --port 0 --data-dir "$work/data" >>"$work/log" &
+server/run.sh --port 0 --loops 4 --data-dir "$work/data" >>"$work/log" &
 broker=$!
 until grep -q 'startup complete' "$work/log"; do
   kill -0 "$broker"

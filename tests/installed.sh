@@ -12,7 +12,7 @@ serves() {
   test -s "$1/share/doc/leveret/docs/cli.md"
   "$1/bin/leveret" --check-config --config "$1/share/doc/leveret/examples/leveret.example.yaml"
   : >"$work/log"
-  "$1/bin/leveret" --config "$2" --port 0 --data-dir "$work/data" >>"$work/log" &
+  "$1/bin/leveret" --config "$2" --port 0 --loops 4 --data-dir "$work/data" >>"$work/log" &
   broker=$!
   until grep -q 'startup complete' "$work/log"; do
     kill -0 "$broker"

@@ -29,11 +29,11 @@ MESSAGES = 60000
 
 
 def daemon(binary, directory):
-    """The daemon under callgrind, and its port."""
+    """The daemon under callgrind, and its port. The promises are for one event loop."""
     log = directory / "log"
     process = subprocess.Popen(
         ["valgrind", "--tool=callgrind", f"--callgrind-out-file={directory}/counts", str(binary), "--port", "0",
-         "--data-dir", str(directory / "data")],
+         "--loops", "1", "--data-dir", str(directory / "data")],
         stdin=subprocess.DEVNULL, stdout=log.open("wb"), stderr=subprocess.STDOUT)
     end = time.monotonic() + 120
     while time.monotonic() < end and process.poll() is None:

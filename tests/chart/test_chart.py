@@ -58,7 +58,8 @@ class Pod:
         for it in self.container["env"]:
             secret = it.get("valueFrom", {}).get("secretKeyRef")
             self.env[it["name"]] = SECRET[secret["key"]] if secret else it.get("value", f"mq-{index}")
-        self.process = subprocess.Popen(["leveret", "--container", *self.container["args"]], env=self.env)
+        self.process = subprocess.Popen(["leveret", "--container", "--loops=4", *self.container["args"]],
+                                        env=self.env)
 
     def configure(self, objects):
         text = objects["ConfigMap/mq"]["data"]["leveret.yaml"].replace("'*", "'" + self.address)

@@ -16,7 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "crash"))
 
 from frozen import freeze  # noqa: E402
 from wire import ClosedByBroker, NoReply, SocketClosed, connect  # noqa: E402
-from daemon import SANITIZER_REPORT, binary  # noqa: E402
+from daemon import SANITIZER_REPORT, binary, loops  # noqa: E402
 
 SECRET = "only the nodes of this test know it"
 BROKEN = (SocketClosed, NoReply, ClosedByBroker, OSError)
@@ -61,7 +61,7 @@ class Node:
 
     def configure(self, text, listener=""):
         self.config.write_text(
-            f"data_dir: {self.data}\nloops: {os.environ.get('LEVERET_LOOPS', '1')}\nloopback_users: none\n"
+            f"data_dir: {self.data}\nloops: {loops()}\nloopback_users: none\n"
             f"listeners: [{{address: {self.host}, port: {self.ports['amqp']}{listener}}}]\n"
             f"management: {{port: {self.ports['management']}}}\nmetrics: {{port: {self.ports['metrics']}}}\n{text}\n")
         return self

@@ -33,8 +33,7 @@ def removes_all(node, queue):
         return False
 
 
-def test_a_repeated_request_waits_for_the_first_one(unstarted, monkeypatch):
-    monkeypatch.setenv("LEVERET_LOOPS", "3")
+def test_a_repeated_request_waits_for_the_first_one(unstarted):
     leader, followers = unstarted.configure().start().leader(), unstarted.followers()
     for queue in ("orders", "audit", "purged", "removed"):
         publish(leader, queue, [0])

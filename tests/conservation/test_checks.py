@@ -57,7 +57,7 @@ def test_a_disturbance_is_found(tmp_path, monkeypatch, problem, how, arguments):
     monkeypatch.setenv("LEVERET_METRICS_PORT", "0")
     steps = [Step("publish", seed=1, options={"count": 30, "size": 100, "through": "amqp"}),
              Step("disturb", options={"how": how}), Step("audit")]
-    with closing(Broker(tmp_path, {"loops": 1}, patience_s=1)) as broker:
+    with closing(Broker(tmp_path, {"loops": 4}, patience_s=1)) as broker:
         with pytest.raises(AssertionError, match=f"^{problem}:"):
             Disturbed(broker, Plan(["balance"], {"q0": arguments}, steps=steps)).run()
 
@@ -67,7 +67,7 @@ def test_a_purge_that_keeps_nothing_is_found(tmp_path, monkeypatch):
     monkeypatch.setenv("LEVERET_METRICS_PORT", "0")
     steps = [Step("publish", seed=1, options={"count": 30, "size": 100, "through": "amqp"}),
              Step("policy", options={"definition": {"expected-discards": "purged"}}), Step("purge")]
-    with closing(Broker(tmp_path, {"loops": 1, "discarded": True}, patience_s=1)) as broker:
+    with closing(Broker(tmp_path, {"loops": 4, "discarded": True}, patience_s=1)) as broker:
         with pytest.raises(AssertionError, match="^lost:"):
             Scenario(broker, Plan(["discarded"], {"q0": {}}, steps=steps)).run()
 

@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 
 from frozen import freeze
-from wire import Daemon, connect
+from wire import LOOPS, Daemon, connect
 
 CONFIG = """listeners:
   - {address: 127.0.0.1, port: 0}
@@ -38,7 +38,7 @@ class NotStarted(Exception):
 class Broker(Daemon):
     """`prefix`: a command that runs the daemon, such as strace; it must end when the daemon does."""
 
-    def __init__(self, directory, data, loops=1, prefix=(), disk_free_limit="50MB", extra="", environment=None,
+    def __init__(self, directory, data, loops=LOOPS, prefix=(), disk_free_limit="50MB", extra="", environment=None,
                  paging_budget=None):
         directory = Path(directory)
         directory.mkdir(parents=True, exist_ok=True)

@@ -12,7 +12,7 @@ from bulk import CHANNEL, BulkConnection, Publish, Refused, ack_frame
 from cgroups import memory_group
 from disk_faults import FAILURES
 from disks import NotPossible
-from wire import frame, header_payload
+from wire import LOOPS, frame, header_payload
 
 MEBI = 2**20
 PATIENCE = 60
@@ -213,7 +213,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", nargs="*", metavar="CASE", help=", ".join(CASES))
     parser.add_argument("--mebibytes", type=int, default=128)
-    parser.add_argument("--loops", type=int, default=1)
+    parser.add_argument("--loops", type=int, default=LOOPS)
     options = parser.parse_args()
     try:
         results = [run(name, options.mebibytes, options.loops) for name in options.cases or CASES]

@@ -29,7 +29,7 @@ from drain import drain, drain_all
 from ledger import KINDS, Ledger
 from load import Load
 from sync_times import PROMISE, SyncTimes
-from wire import ClosedByBroker, NoReply, SocketClosed, connect
+from wire import LOOPS, ClosedByBroker, NoReply, SocketClosed, connect
 from workers import leave_out
 
 from amqp10_wire import Ended
@@ -256,7 +256,7 @@ def parse():
     add("--without", nargs="+", default=[], metavar="QUEUE", help="publish nothing there, to look for other faults")
     add("--paging-budget", help="such as 1MiB, so that short queues and fan-outs have pages too")
     add("--binary", help="the daemon; else LEVERET_BINARY or the release build")
-    add("--loops", type=int, default=int(os.environ.get("LEVERET_LOOPS", "1")))
+    add("--loops", type=int, default=LOOPS)
     add("--directory", type=Path, help="work here, and leave it")
     options = parser.parse_args()
     if options.mqtt and options.mode not in ("kill", "powercut"):

@@ -23,7 +23,7 @@ from pathlib import Path
 from broker import Broker, NotStarted
 from filling import QUEUES, declare, fill, take_all
 from payload import HEAD
-from wire import ClosedByBroker, NoReply, SocketClosed
+from wire import LOOPS, ClosedByBroker, NoReply, SocketClosed
 
 WAYS = ("flip", "zero", "cut")
 FAILURES = (NotStarted, SocketClosed, NoReply, ClosedByBroker, AssertionError, OSError)
@@ -284,7 +284,7 @@ def parse():
     add("--deep", type=int, default=100000, help="more messages of 4 KiB in a store that is forced deep; 0: no such")
     add("--verify", action="store_true", help="try leveret --verify and --repair too")
     add("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
-    add("--loops", type=int, default=1)
+    add("--loops", type=int, default=LOOPS)
     add("--paging-budget", help="such as 1MiB, so that short queues and fan-outs have pages too")
     add("--binary", help="the daemon; else LEVERET_BINARY or the release build")
     add("--directory", type=Path, help="work here, and leave it")

@@ -19,7 +19,7 @@ from pathlib import Path
 
 from broker import Broker, NotStarted
 from bulk import CHANNEL, BulkConnection, Publish, ack_frame
-from wire import ClosedByBroker, NoReply, SocketClosed, connect, frame, header_payload, method_payload
+from wire import LOOPS, ClosedByBroker, NoReply, SocketClosed, connect, frame, header_payload, method_payload
 
 QUEUE = "deep"
 TAG = "t"
@@ -220,7 +220,7 @@ def run(broker, count, check):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--messages", type=int, help="of 1 KiB; as many as fit into half of the free disk, at most 10 million")
-    parser.add_argument("--loops", type=int, default=1)
+    parser.add_argument("--loops", type=int, default=LOOPS)
     parser.add_argument("--binary", help="the daemon; else LEVERET_BINARY or the release build")
     options = parser.parse_args()
     if options.binary:

@@ -25,7 +25,7 @@ from broker import Broker, NotStarted
 from bulk import BulkConnection, Publish, ack_frame
 from disks import LoopDisk, NotPossible, Tmpfs, need
 from stream import WINDOW, Stream, missing
-from wire import ClosedByBroker, NoReply, SocketClosed, connect
+from wire import LOOPS, ClosedByBroker, NoReply, SocketClosed, connect
 
 MEBI = 1 << 20
 QUEUES = ["one", "two"]
@@ -451,7 +451,7 @@ CASES = {
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("cases", nargs="*", metavar="CASE", help=", ".join(CASES))
-    parser.add_argument("--loops", type=int, default=1)
+    parser.add_argument("--loops", type=int, default=LOOPS)
     parser.add_argument("--binary", help="the daemon; else LEVERET_BINARY or the release build")
     options = parser.parse_args()
     if unknown := set(options.cases) - set(CASES):

@@ -4,7 +4,7 @@ import socket
 import struct
 from dataclasses import dataclass
 
-from broker import Broker
+from broker import LOOPS, Broker
 
 CONNECT, CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBSCRIBE, SUBACK = range(1, 10)
 DISCONNECT = 14
@@ -19,7 +19,7 @@ class MqttError(Exception):
 class MqttBroker(Broker):
     """A daemon that also has an MQTT listener."""
 
-    def __init__(self, directory, data, loops=1):
+    def __init__(self, directory, data, loops=LOOPS):
         super().__init__(directory, data, loops)
         listeners = "listeners:\n  - {address: 127.0.0.1, port: 0, protocol: mqtt}\n"
         self.write_config(self.config.read_text().replace("listeners:\n", listeners, 1))

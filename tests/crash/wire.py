@@ -6,7 +6,9 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "integration"))
 
 from amqp_codec import NAMES, SPEC, Reader, frame, header_payload, method_payload  # noqa: E402
 from amqp_wire import ClosedByBroker, Connection, NoReply, SocketClosed, connect  # noqa: E402
-from daemon import Daemon  # noqa: E402
+from daemon import Daemon, loops  # noqa: E402
 
 __all__ = ["NAMES", "SPEC", "Reader", "frame", "header_payload", "method_payload", "ClosedByBroker", "Connection",
-           "NoReply", "SocketClosed", "connect", "Daemon"]
+           "NoReply", "SocketClosed", "connect", "Daemon", "LOOPS"]
+
+LOOPS = int(loops())

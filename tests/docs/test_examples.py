@@ -95,7 +95,7 @@ def test_the_suggestion_in_the_packaged_configuration_gets_no_warning(tmp_path):
 
 def test_the_fixture_of_the_page_on_testing_works(tmp_path):
     example = next(block.text for block in blocks(read("docs/testing.md")) if block.kind == "python")
-    (tmp_path / "test_orders.py").write_text(example, encoding="utf-8")
+    (tmp_path / "test_orders.py").write_text(example.replace("*ports", '"--loops=4", *ports'), encoding="utf-8")
     environment = {"PATH": f"{binary().resolve().parent}:{os.environ['PATH']}", "PYTEST_ADDOPTS": ""}
     result = subprocess.run([sys.executable, "-m", "pytest", "--basetemp", "brokers", "test_orders.py"], cwd=tmp_path,
                             env=os.environ | environment, text=True, capture_output=True, timeout=120, check=False)

@@ -15,7 +15,6 @@ from standstill import pytest_runtest_protocol  # noqa: E402, F401
 from through_follower import pytest_collection_modifyitems, pytest_terminal_summary  # noqa: E402, F401
 
 os.environ.update(LEVERET_MANAGEMENT_PORT="0", LEVERET_METRICS_PORT="0")
-os.environ.setdefault("LEVERET_LOOPS", "4")
 _counter = itertools.count(1)
 EXTERNAL = os.environ.get("LEVERET_TEST_ADDRESS")
 NEEDS_DAEMON = "needs a daemon with a configuration file of its own, but LEVERET_TEST_ADDRESS is set"

@@ -46,8 +46,8 @@ def binary():
 
 
 def loops():
-    """The event loops of a broker whose test asks for no number. The wire tests set four in conftest.py."""
-    return os.environ.get("LEVERET_LOOPS", "1")
+    """The event loops of a broker whose test asks for no number. On two cores, its own default would be one."""
+    return os.environ.get("LEVERET_LOOPS", "4")
 
 
 def environment():

@@ -178,7 +178,7 @@ start_broker() {
   # The scenarios add policies to this file, see python/scenarios/targets.py.
   : >"$work/leveret.yaml"
   "$LEVERET_BINARY" --config "$work/leveret.yaml" --port 0 --data-dir "$work/data" \
-    --loops "${LEVERET_LOOPS:-1}" >"$work/broker.log" 2>&1 &
+    --loops "${LEVERET_LOOPS:-4}" >"$work/broker.log" 2>&1 &
   broker=$!
   export LEVERET_CONFIG_FILE=$work/leveret.yaml LEVERET_PID=$broker LEVERET_LOG=$work/broker.log
   local attempt

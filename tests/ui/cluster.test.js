@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { after } from 'node:test';
-import { BINARY, eventually, pageTest } from './rig.js';
+import { BINARY, LOOPS_OPTION, eventually, pageTest } from './rig.js';
 
 // On a loopback address of its own, where nobody else takes the port meanwhile.
 async function freeAddress() {
@@ -35,7 +35,7 @@ const others = Object.fromEntries(
   ['a', 'b'].map((node) => {
     writeFileSync(`${folder}/${node}.yaml`, JSON.stringify({ data_dir: `${folder}/${node}`, ...section(node) }));
     const ports = ['port', 'management-port', 'metrics-port'].map((option) => `--${option}=0`);
-    return [node, spawn(BINARY, [`--config=${folder}/${node}.yaml`, ...ports], { stdio: 'ignore' })];
+    return [node, spawn(BINARY, [`--config=${folder}/${node}.yaml`, LOOPS_OPTION, ...ports], { stdio: 'ignore' })];
   }),
 );
 after(async () => {

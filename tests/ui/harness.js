@@ -11,6 +11,7 @@ import { chromium } from 'playwright-core';
 
 export const DOCS = fileURLToPath(new URL('../../docs', import.meta.url));
 const WEB = fileURLToPath(new URL('../../server/management/ui/web', import.meta.url));
+export const LOOPS_OPTION = `--loops=${process.env.LEVERET_LOOPS ?? 4}`;
 export const BINARY =
   process.env.LEVERET_BINARY ?? fileURLToPath(new URL('../../build/release/server/leveret', import.meta.url));
 
@@ -43,6 +44,7 @@ export async function startDaemon(context, config) {
     [
       '--bind=127.0.0.1',
       '--port=0',
+      LOOPS_OPTION,
       '--management-port=0',
       '--metrics-port=0',
       `--config=${folder}/leveret.yaml`,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { launchBrowser, openPage, personAt, startDaemon } from './harness.js';
 
-export { BINARY, eventually, importFromUi } from './harness.js';
+export { BINARY, LOOPS_OPTION, eventually, importFromUi } from './harness.js';
 
 const browser = await launchBrowser();
 after(() => browser.close());

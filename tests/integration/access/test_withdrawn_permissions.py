@@ -31,7 +31,7 @@ def check_that_only_secret_is_cancelled(admin, channel):
     assert admin.bodies("secret") == ["before", "after"]
 
 
-@pytest.mark.parametrize("loops", ["1", "3"])
+@pytest.mark.parametrize("loops", ["1", "4"])
 def test_a_narrower_permission_cancels_consumers_and_stops_publishers(start_daemon, connect, monkeypatch, loops):
     monkeypatch.setenv("LEVERET_LOOPS", loops)
     api = Api(start_daemon(QUICK_HASHES))

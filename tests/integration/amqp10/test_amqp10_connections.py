@@ -186,7 +186,7 @@ def test_idle_timeouts_in_both_directions(start_node, connect10):
 
 @pytest.mark.memory
 def test_an_idle_connection_with_two_links_takes_at_most_16_kb(start_node, connect10):
-    node = start_node(loops=1)
+    node = start_node()
     address = queue_address(keep(node.amqp(), "q"))
     opening = (LOGIN + framed("open", container_id="c" * 36) + BEGIN +
                framed("attach", name="s" * 36, handle=0, role=False, target=composite("target", address=address)) +

@@ -26,8 +26,9 @@ def megabytes(api, key):
     return int(Path(f"/proc/{api.daemon.process.pid}/status").read_text().split(key + ":")[1].split()[0]) / 1024
 
 
-def test_totals_are_the_sums_of_all_objects(start_daemon, connect):
-    api = Api(start_daemon(QUICK_HASHES + "loops: 1\n"))
+@pytest.mark.parametrize("loops", [1, 4])   # A single loop needs several batches to visit all queues.
+def test_totals_are_the_sums_of_all_objects(start_daemon, connect, loops):
+    api = Api(start_daemon(QUICK_HASHES + f"loops: {loops}\n"))
     names = add_queues(api, 1100)
     channel = connect(api.daemon.address).channel()
     channel.publish("amq.fanout", "", b"body")

@@ -82,13 +82,14 @@ def test_another_user_does_not_cancel_a_stored_will(start_node, keep):
 
 
 def test_a_will_that_waits_for_an_alarm_gets_no_grace(start_node):
-    node = start_node(limits=FULL_DISK, loops=1)
+    node = start_node(limits=FULL_DISK)
     watch(node)
     device = node.mqtt("device", will=("will", {}))
     device.send(DISCONNECT, WITH_WILL)
     device.expect_end()
-    # Wills are written in order, and the end of this connection waits for the disk.
-    node.mqtt("later", will=("later", {})).disconnect()
+    # Each loop writes its wills in order, and the end of these connections waits for the disk.
+    for _ in range(4):
+        node.mqtt("later", will=("later", {})).disconnect()
     restart(node, mqtt={"will_grace": "1h"})
     assert topics_until_return(node, "device") == ["will"]
 

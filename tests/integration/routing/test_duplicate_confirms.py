@@ -4,7 +4,7 @@ import pytest
 ROUNDS = 200
 
 
-@pytest.mark.parametrize("loops", [1, 3])
+@pytest.mark.parametrize("loops", [1, 4])
 def test_a_confirmed_duplicate_has_its_original_after_a_crash(start_daemon, connect, monkeypatch, loops):
     monkeypatch.setenv("LEVERET_LOOPS", str(loops))
     daemon = start_daemon("")

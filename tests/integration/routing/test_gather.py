@@ -76,9 +76,9 @@ def scatter(connect, name):
 
 @pytest.fixture
 def own_broker(start_daemon, connect, monkeypatch):
-    """Starts a broker with three event loops. The requester and the responders are spread over them."""
+    """Starts a broker with four event loops. The requester and the responders are spread over them."""
     def start(limits=""):
-        monkeypatch.setenv("LEVERET_LOOPS", "3")
+        monkeypatch.setenv("LEVERET_LOOPS", "4")
         daemon = start_daemon(QUICK_HASHES + CONFIG.replace("limits:\n", "limits:\n" + limits))
         return Scatter(connect, "scatter", daemon.address), Api(daemon)
 

@@ -159,7 +159,8 @@ def test_without_one_it_is_where_this_user_may_write(reachable, program, system)
         reachable.chmod(0o777)
     if os.access("/var/lib/leveret", os.W_OK) and os.geteuid() != 0:
         pytest.skip("this user may write to /var/lib/leveret")
-    process = subprocess.Popen([str(program), "--port", "0"], stdout=subprocess.PIPE, text=True, env=environment,
+    process = subprocess.Popen([str(program), "--port", "0", "--loops", "4"], stdout=subprocess.PIPE, text=True,
+                               env=environment,
                                cwd="/", stdin=subprocess.DEVNULL, **user)
     try:
         expected = reachable / "xdg/leveret" if system else home / ".local/share/leveret"

@@ -7,7 +7,7 @@ DLX = "x-dead-letter-exchange"
 
 @pytest.fixture
 def api(start_daemon):
-    return Api(start_daemon(QUICK_HASHES + "loops: 2\n"))
+    return Api(start_daemon(QUICK_HASHES + "loops: 4\n"))
 
 
 @pytest.fixture

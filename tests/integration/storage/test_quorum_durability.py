@@ -40,7 +40,7 @@ def dead_letters_to(queue):
 
 
 @both_ends
-@pytest.mark.parametrize("loops", ["1", "3"])
+@pytest.mark.parametrize("loops", ["1", "4"])
 def test_transient_messages_survive_by_every_way_in(start_daemon, connect, monkeypatch, loops, end):
     monkeypatch.setenv("LEVERET_LOOPS", loops)
     daemon = start_daemon(FILE)

@@ -17,7 +17,7 @@ FULL = {"x-max-length": 0, "x-overflow": "reject-publish"}
 
 @pytest.fixture
 def daemon(start_daemon, monkeypatch):
-    monkeypatch.setenv("LEVERET_LOOPS", "3")
+    monkeypatch.setenv("LEVERET_LOOPS", "4")
     return start_daemon(QUICK_HASHES)
 
 

@@ -78,7 +78,7 @@ TEST_P(BrokerLoops, StoppingClosesEveryConnectionWithAReason) {
   stop.join();
 }
 
-INSTANTIATE_TEST_SUITE_P(OneAndTwo, BrokerLoops, testing::Values(1, 2));
+INSTANTIATE_TEST_SUITE_P(Loops, BrokerLoops, testing::Values(1, 2, 4));
 
 }  // namespace
 }  // namespace leveret::server::broker_test

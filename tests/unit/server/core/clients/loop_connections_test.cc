@@ -37,7 +37,7 @@ class RecordTransport final : public Transport {
 };
 
 TEST(LoopConnections, AStreamThatGivesOneRecordAReadDoesNotStall) {
-  RunningBroker broker(1);
+  RunningBroker broker(4);
   std::array<int, 2> ends{};
   ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, ends.data()), 0);
   ASSERT_EQ(fcntl(ends[0], F_SETFL, O_NONBLOCK), 0);
@@ -54,7 +54,7 @@ TEST(LoopConnections, AStreamThatGivesOneRecordAReadDoesNotStall) {
 }
 
 TEST(LoopConnections, EveryLoopTellsTheStateOfItsOwn) {
-  RunningBroker broker(2);
+  RunningBroker broker(4);
   WireClient consumer(broker.port());
   const WireClient idle(broker.port());
   consumer.declare("jobs");

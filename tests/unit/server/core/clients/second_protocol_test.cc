@@ -147,7 +147,7 @@ struct SecondProtocol : testing::Test {
     return next_line();
   }
 
-  RunningBroker broker{1};
+  RunningBroker broker{4};
   std::array<int, 2> ends{};
 };
 

@@ -57,7 +57,7 @@ class ControlTest : public testing::Test {
 
   static constexpr ConnectionId kFirst{1001};
   static constexpr ConnectionId kSecond{1002};
-  RunningBroker broker_{1};
+  RunningBroker broker_{4};
 };
 
 TEST_F(ControlTest, AnExclusiveQueueOutlivesTheConnectionThatHadItsNameBefore) {

@@ -19,7 +19,7 @@ TEST(ControlLoad, AQueueWithArgumentsThatAreNoLongerValidIsStillThereForItsMessa
     store.commit({config::put_queue({"/", "jobs", true, false, no_number}, store.take_store_id(),
                                     config::Origin::kClient)});
   };
-  RunningBroker broker(1, store_queue);
+  RunningBroker broker(4, store_queue);
   QueueDeclaration jobs;
   jobs.vhost = "/";
   jobs.name = "jobs";

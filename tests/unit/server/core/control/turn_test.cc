@@ -14,7 +14,7 @@ namespace {
 TEST(Turn, ARepeatedDeclareWaitsForOtherLoopsOnlyWhileAChangeIsPending) {
   for (const bool durable : {false, true}) {
     std::atomic<int> answers = 0;
-    RunningBroker broker(2);
+    RunningBroker broker(4);
     const auto declare = [&](const std::string& name) {
       broker.run_on(broker.loops(), [&](Loop& loop) {
         QueueDeclaration wanted;

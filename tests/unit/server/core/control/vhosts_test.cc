@@ -177,7 +177,7 @@ TEST_P(VhostsTest, ARemovalThatCannotBeStoredIsTakenBack) {
   EXPECT_EQ(listed(), "[/] topic served topic>amq.fanout");
 }
 
-INSTANTIATE_TEST_SUITE_P(OneAndTwo, VhostsTest, testing::Values(1, 2));
+INSTANTIATE_TEST_SUITE_P(Loops, VhostsTest, testing::Values(1, 2, 4));
 
 }  // namespace
 

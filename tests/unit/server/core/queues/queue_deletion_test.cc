@@ -131,7 +131,7 @@ TEST_P(QueueDeletion, ConnectionThatEndsWhileItsConsumerWaitsLeavesNone) {
   on_queue([](Loop&, QueueHost& host) { EXPECT_FALSE(host.refuse_delete(true, false)); });
 }
 
-INSTANTIATE_TEST_SUITE_P(OneAndTwo, QueueDeletion, testing::Values(1, 2));
+INSTANTIATE_TEST_SUITE_P(Loops, QueueDeletion, testing::Values(1, 2, 4));
 
 }  // namespace
 }  // namespace leveret::server::queue_deletion_test
