@@ -19,7 +19,9 @@ constexpr std::size_t kResponderDigits = 16;
 void write_gather_address(const GatherAddress& address, std::string* name) {
   constexpr std::size_t kLoopDigitsMax = 5;
   std::array<char, kGatherAddressPrefix.size() + kLoopDigitsMax + 1 + sizeof(GatherToken)> text{};
-  char* at = std::copy(kGatherAddressPrefix.begin(), kGatherAddressPrefix.end(), text.data());
+  // Clang gives each object file its own copy of the constant's text. If it inlines only begin() or
+  // only end(), the two can point into different copies.
+  char* at = text.data() + kGatherAddressPrefix.copy(text.data(), kGatherAddressPrefix.size());
   at = std::to_chars(at, at + kLoopDigitsMax, address.loop).ptr;
   *at++ = '.';
   at = std::copy(address.token.begin(), address.token.end(), at);
