@@ -10,7 +10,6 @@
 #include "protocol/field_table.h"
 #include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/socket_connection.h"
-#include "server/core/queues/receiver.h"
 
 namespace leveret::server::mqtt {
 
