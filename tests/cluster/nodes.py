@@ -2,7 +2,6 @@
 import hashlib
 import http.client
 import json
-import os
 import random
 import re
 import signal

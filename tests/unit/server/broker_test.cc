@@ -49,13 +49,13 @@ TEST_P(BrokerLoops, QueuesOfAClientThatDeclaresManyAreSpread) {
 TEST_P(BrokerLoops, QueuesOfConsumersThatConnectInTurnWithPublishersAreSpread) {
   RunningBroker broker(GetParam());
   std::vector<std::unique_ptr<WireClient>> clients;
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < 12; ++i) {
     clients.push_back(std::make_unique<WireClient>(broker.port()));
     clients.back()->declare("queue" + std::to_string(i));
     clients.push_back(std::make_unique<WireClient>(broker.port()));
   }
   for (std::uint16_t i = 0; i < broker.loops(); ++i) {
-    EXPECT_EQ(broker.queues_on(i), 10u / broker.loops());
+    EXPECT_EQ(broker.queues_on(i), 12u / broker.loops());
   }
 }
 
