@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(leveret VERSION 0.3.0 LANGUAGES CXX)
+project(leveret VERSION 0.4.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -10,8 +10,8 @@ option(LEVERET_TESTS "Build the unit tests" ON)
 option(LEVERET_BENCHMARKS "Build the micro benchmarks with the tests" ON)
 option(LEVERET_FUZZ "Build libFuzzer harnesses (Clang only)" OFF)
 option(LEVERET_CLUSTER "Build with the consensus engine, which needs cargo and protoc" OFF)
-set(LEVERET_BATCHES library CACHE STRING "Sources that are compiled together: none, library or few")
-set_property(CACHE LEVERET_BATCHES PROPERTY STRINGS none library few)
+set(LEVERET_BATCHES library CACHE STRING "Sources that are compiled together: see server/toolchain/batches.cmake")
+set_property(CACHE LEVERET_BATCHES PROPERTY STRINGS few many library small none)
 option(LEVERET_STRICT "Turn on compiler warnings and treat them as errors" OFF)
 set(LEVERET_SANITIZE "" CACHE STRING "Sanitizers to build with, e.g. address,undefined or thread")
 
@@ -53,12 +53,9 @@ if(LEVERET_SANITIZE)
     endif()
   endif()
 endif()
-if(LEVERET_FUZZ)
+# With the tests, the fuzzers only replay their corpora. Coverage feedback would slow down every test.
+if(LEVERET_FUZZ AND NOT LEVERET_TESTS)
   target_compile_options(leveret_flags INTERFACE -fsanitize=fuzzer-no-link)
-  if(LEVERET_TESTS)
-    # The tests share these libraries, and would run at half speed with the finer feedback.
-    target_compile_options(leveret_flags INTERFACE -fno-sanitize-coverage=trace-cmp,indirect-calls,stack-depth)
-  endif()
 endif()
 # What is compiled does not depend on where the checkout lies, so ccache serves all of them.
 target_compile_options(leveret_flags INTERFACE -ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
@@ -68,12 +65,13 @@ target_compile_definitions(leveret_flags INTERFACE LEVERET_VERSION="${PROJECT_VE
                                                    BOOST_ERROR_CODE_HEADER_ONLY
                                                    $<$<CONFIG:Debug>:LEVERET_CHECK_LOOPS>)
 # GCC collects its garbage from 128 MiB on, and each collection walks all headers again.
-# The two large batches raise the limit further.
+# The large batches raise the limit further.
 target_compile_options(leveret_flags INTERFACE $<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=786432>)
 
 add_library(leveret_fmt STATIC server/toolchain/fmt_instance.cc)
 target_link_libraries(leveret_fmt PUBLIC leveret_flags spdlog::spdlog)
 
+include(server/toolchain/batches.cmake)
 include(server/toolchain/libraries.cmake)
 
 add_subdirectory(protocol)
@@ -82,8 +80,8 @@ add_subdirectory(exchange)
 add_subdirectory(queue)
 add_subdirectory(server)
 add_subdirectory(server/packaging)
-if(LEVERET_BATCHES STREQUAL "few")
-  compile_few_batches()
+if(batches_span_libraries)
+  compile_all_libraries()
 endif()
 if(LEVERET_TESTS OR LEVERET_FUZZ)
   enable_testing()

@@ -7,7 +7,10 @@ target_link_libraries(leveret_boost_json PUBLIC leveret_flags Boost::headers)
 function(module folder)
   cmake_path(GET folder FILENAME name)
   string(REGEX MATCH ^COLD cold "${ARGN}")
-  leveret_library(${name} ${cold} ${folder} ${folder}/*)
+  if("${name};${ARGN}" MATCHES "clients|control|statistics")
+    set(on_core ON_CORE)
+  endif()
+  leveret_library(${name} ${cold} ${on_core} ${folder} ${folder}/*)
   list(REMOVE_ITEM ARGN COLD)
   list(TRANSFORM ARGN PREPEND leveret_ OUTPUT_VARIABLE used)
   target_link_libraries(leveret_${name} PUBLIC ${used} leveret_exchange leveret_queue leveret_fmt)
@@ -85,7 +88,7 @@ target_link_libraries(leveret_routers PRIVATE leveret_boost_json)
 target_link_libraries(leveret_amqp PRIVATE OpenSSL::Crypto)
 
 # The wiring, which may use every module. roles starts and stops the broker of a replicating node.
-leveret_library(server COLD . reload roles)
+leveret_library(server COLD ON_CORE . reload roles)
 target_link_libraries(leveret_server PUBLIC leveret_api leveret_prometheus leveret_routers leveret_store_check
                                             leveret_cluster leveret_network leveret_credentials leveret_options
                                             leveret_ping leveret_ctl leveret_commit leveret_mqtt leveret_stomp

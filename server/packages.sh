@@ -4,7 +4,7 @@
 # that the system offers in the given version is installed.
 
 build_packages=(
-  'g++>=4:12' 'cmake>=3.25' ninja-build ccache pkg-config
+  'g++>=4:12' 'cmake>=3.25' ninja-build ccache libjemalloc2 pkg-config
   'libboost-dev>=1.81|libboost1.81-dev' libspdlog-dev libyaml-cpp-dev libssl-dev libpcre2-dev
   libsqlite3-dev libsimdjson-dev zlib1g-dev 'libcurl4-openssl-dev>=7.85' libjs-dygraphs
 )
@@ -87,7 +87,8 @@ install_missing() {
     fi
   fi
   # One broken source must not keep packages of the others away.
-  "${sudo[@]}" apt-get -o DPkg::Lock::Timeout=300 update -qq >&2 || true
+  [ -n "${apt_lists_updated:-}" ] || "${sudo[@]}" apt-get -o DPkg::Lock::Timeout=300 update -qq >&2 || true
+  apt_lists_updated=1
   for requirement in "${missing[@]}"; do
     if package=$(choose_package "$requirement" offered_version); then
       chosen+=("$package")
@@ -143,31 +144,60 @@ choose_compiler() {
   if $clang -x c++ -fsyntax-only - <<<'#include <version>' 2>/dev/null; then echo $clang; else echo c++; fi
 }
 
-# build_broker DIRECTORY OPTIONS TARGET...: a release build in the least CPU time. OPTIONS are for CMake.
+# job_memory_mib COMPILER BATCHES: what one compiler job needs in a release build.
+job_memory_mib() {
+  local mib
+  case $2 in few) mib=3000 ;; many) mib=1500 ;; *) echo 1400; return ;; esac
+  if [[ $1 = *clang* ]]; then echo $mib; else echo $((2 * mib)); fi
+}
+
+# choose_batches COMPILER MEMORY_MIB: prints the value of LEVERET_BATCHES that builds fastest on this machine.
+choose_batches() {
+  if (($(nproc) >= 4 && $2 >= 4 * $(job_memory_mib "$1" many))); then
+    echo many
+  elif (($2 >= $(job_memory_mib "$1" few))); then
+    echo few
+  else
+    echo library
+  fi
+}
+
+# cached_setting DIRECTORY NAME: the value of a CMake variable; nothing in a new build directory.
+cached_setting() { sed -n "s/^$2:[A-Z]*=//p" "$1/CMakeCache.txt" 2>/dev/null || true; }
+
+# build_preset PRESET COMPILER DIRECTORY OPTIONS TARGET...: builds with as many jobs as the cores and the memory allow.
+# OPTIONS are for CMake. The variable LEVERET_BATCHES overrides the choice of batches.
+build_preset() {
+  local memory batches jobs log options
+  memory=$(build_memory_mib)
+  # Sanitizers make the code much larger.
+  [[ $1 != ?san && $1 != fuzz ]] || memory=$((memory * 2 / 3))
+  # Available memory changes, and another kind of batch would compile everything again.
+  batches=$(cached_setting "$3" LEVERET_BATCHES)
+  if [ -z "$batches" ] || ((memory < $(job_memory_mib "$2" "$batches"))); then batches=$(choose_batches "$2" "$memory"); fi
+  batches=${LEVERET_BATCHES:-$batches}
+  jobs=$((memory / $(job_memory_mib "$2" "$batches")))
+  ((jobs <= $(nproc))) || jobs=$(nproc)
+  ((jobs >= 1)) || jobs=1
+  read -ra options <<<"$4"
+  log=$(CXX=$2 cmake --preset "$1" -B "$3" -DLEVERET_BATCHES="$batches" -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" \
+    "${options[@]}" 2>&1) || {
+    echo "$log"
+    # CMake would remember the compiler and the libraries that it has just refused.
+    rm -rf "$3/CMakeCache.txt" "$3"/CMakeFiles/[0-9]*
+    return 1
+  }
+  cmake --build "$3" -j "$jobs" --target "${@:5}" -- -k 0
+}
+
+# build_broker DIRECTORY OPTIONS TARGET...: a release build in the least time.
 build_broker() {
-  local memory batches=few job_mib=6000 jobs log options compiler
-  compiler=$(sed -n 's/^CMAKE_CXX_COMPILER:[A-Z]*=//p' "$1/CMakeCache.txt" 2>/dev/null || true)
+  local compiler
+  compiler=$(cached_setting "$1" CMAKE_CXX_COMPILER)
   if [ -z "$compiler" ]; then
     compiler=$(choose_compiler)
   elif [ -n "${CXX:-}" ] && [ ! "$(command -v "${CXX%% *}")" -ef "$compiler" ]; then
     echo "$1 keeps its compiler $compiler. Delete that folder to build with $CXX." >&2
   fi
-  [[ $compiler != *clang* ]] || job_mib=3000
-  memory=$(build_memory_mib)
-  ((memory >= job_mib)) || batches=library
-  # Available memory changes, and another kind of batch would compile everything again.
-  ! grep -qs '^LEVERET_BATCHES:STRING=library' "$1/CMakeCache.txt" || batches=library
-  [ $batches = few ] || job_mib=1400
-  jobs=$((memory / job_mib))
-  ((jobs <= $(nproc))) || jobs=$(nproc)
-  ((jobs >= 1)) || jobs=1
-  read -ra options <<<"$2"
-  log=$(CXX=$compiler cmake --preset release -B "$1" -DLEVERET_BATCHES=$batches -DLEVERET_STRICT="${LEVERET_STRICT:-OFF}" \
-    "${options[@]}" 2>&1) || {
-    echo "$log"
-    # CMake would remember the compiler and the libraries that it has just refused.
-    rm -rf "$1/CMakeCache.txt" "$1"/CMakeFiles/[0-9]*
-    return 1
-  }
-  cmake --build "$1" -j "$jobs" --target "${@:3}" -- -k 0
+  build_preset release "$compiler" "$@"
 }

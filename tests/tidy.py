@@ -117,6 +117,14 @@ def name_problems(sources):
             yield f"{' and '.join(sorted(names))}: each has a local {local}"
 
 
+def namespace_problems(sources):
+    """Test files are compiled in batches too, and avoid each other's names with a namespace each."""
+    for name, text in sources.items():
+        own = Path(name).stem
+        if re.match(r"tests/(unit/.*_test|fuzz/fuzz_\w+)\.cc", name) and not re.search(rf"namespace \S*{own} {{", text):
+            yield f"{name}: put its code into a namespace whose last part is {own}"
+
+
 def import_problems():
     for path in sorted((ROOT / "tests").rglob("test_*.py")):
         if "node_modules" not in path.parts and re.search(r"^\s*(from|import) test_", path.read_text("utf-8"), re.M):
@@ -128,7 +136,7 @@ def main():
     modules = read_modules((ROOT / "server/CMakeLists.txt").read_text(encoding="utf-8"))
     found = [problem for name, text in sources.items() for problem in text_problems(name, text)]
     found += [*arrow_problems(sources, modules), *thread_problems(sources), *name_problems(sources)]
-    found += import_problems()
+    found += [*namespace_problems(sources), *import_problems()]
     print("\n".join(found) if found else f"{len(sources)} files, no problem")
     return 1 if found else 0
 

@@ -122,3 +122,11 @@ def test_an_old_rust_is_refused_before_the_build(system):
 def test_the_version_of_rust_is_the_one_that_the_engine_names(system):
     version = system.run('echo "$rust_version" >&2')[1].strip()
     assert f'rust-version = "{version}"' in (ROOT / "server/ha/cluster/engine/Cargo.toml").read_text()
+
+
+@pytest.mark.parametrize(("cores", "compiler", "memory", "batches"), [
+    (2, "clang++-19", 16000, "few"), (8, "clang++-19", 16000, "many"), (8, "clang++-19", 4000, "few"),
+    (8, "g++", 4000, "library"), (2, "clang++-19", 2000, "library")])
+def test_the_batches_fit_the_cores_and_the_memory(system, cores, compiler, memory, batches):
+    system.add("nproc", f"echo {cores}")
+    assert system.run(f"choose_batches {compiler} {memory} >&2") == (0, f"{batches}\n")

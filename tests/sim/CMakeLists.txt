@@ -1,32 +1,23 @@
 # The server's queues and the store on a disk that fails, thousands of times with other random numbers each.
-add_library(leveret_sim STATIC
-  bodies.cc
-  bookkeeper.cc
-  clients.cc
-  inspect.cc
-  ledger.cc
-  life.cc
-  plan.cc
-  seeds.cc
-  workload.cc
-)
+add_library(leveret_sim STATIC)
 target_link_libraries(leveret_sim PUBLIC leveret_queues leveret_fake_disk GTest::gtest)
-compile_in_batches(leveret_sim 9)
+compile_in_batches(leveret_sim bodies.cc bookkeeper.cc clients.cc inspect.cc ledger.cc life.cc plan.cc seeds.cc
+                   workload.cc)
 compile_as(leveret_sim hot)
 
 # simulation(PROGRAM TEST SOURCE...)
 function(simulation program test)
-  add_executable(${program} ${ARGN})
+  add_executable(${program})
   target_link_libraries(${program} PRIVATE leveret_sim GTest::gtest_main)
-  compile_in_batches(${program} 8)
+  compile_in_batches(${program} ${ARGN})
   compile_as(${program} hot)
   add_test(NAME ${test} COMMAND ${program})
   # The cost makes ctest start it first, beside the short tests.
   set_tests_properties(${test} PROPERTIES LABELS unit-store TIMEOUT 1800 COST 100)
 endfunction()
 
-simulation(test_sim Simulation.OfTheStoreLosesNothing sim_test.cc simulation.cc stream_simulation.cc)
-target_sources(test_sim PRIVATE key_simulation.cc)
+simulation(test_sim Simulation.OfTheStoreLosesNothing sim_test.cc simulation.cc stream_simulation.cc
+           key_simulation.cc)
 if(LEVERET_CLUSTER)
   simulation(test_cluster_sim Simulation.OfAClusterLosesNothing
              cluster/brokers.cc cluster/catch_up_test.cc cluster/cluster_test.cc cluster/election_test.cc

@@ -1,2 +1,1 @@
 leveret_tests(bench leveret_bench_parts)
-test_batch(histogram options)

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/unit/data_file.h"
 #include "tests/unit/protocol/bytes.h"
 #include "tests/unit/protocol/random_table.h"
 
@@ -93,7 +94,7 @@ bool same_method(const M& a, const M& b) {
 }
 
 TEST(Methods, AreThoseOfTheTable) {
-  std::ifstream file(LEVERET_METHOD_TABLE);
+  std::ifstream file(test_data_file("method_table.txt"));
   ASSERT_TRUE(file.is_open());
   std::vector<std::string> expected;
   for (std::string line; std::getline(file, line);) {

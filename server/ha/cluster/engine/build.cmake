@@ -10,12 +10,20 @@ if(NOT found VERSION_GREATER_EQUAL wanted)
   message(FATAL_ERROR "Clustering needs Rust ${wanted} or later, but ${CARGO} is version ${found}.")
 endif()
 set(LEVERET_CARGO_DIR ${PROJECT_SOURCE_DIR}/build/cargo CACHE PATH "Where cargo builds")
+if(DEFINED ENV{LEVERET_CARGO_DIR})
+  set(LEVERET_CARGO_DIR $ENV{LEVERET_CARGO_DIR})
+endif()
 set(engine ${CMAKE_CURRENT_LIST_DIR})
 set(archive ${CMAKE_CURRENT_BINARY_DIR}/libleveret_raft.a)
 set(notices ${CMAKE_CURRENT_BINARY_DIR}/engine-licences.txt)
+# Cargo compares paths and times. It builds a copy of the sources, so that checkouts can share LEVERET_CARGO_DIR.
+set(copy ${LEVERET_CARGO_DIR}/source)
 add_custom_command(
   OUTPUT ${archive} ${notices}
-  COMMAND ${CARGO} build --quiet --release --locked --target-dir ${LEVERET_CARGO_DIR}
+  COMMAND ${CMAKE_COMMAND} -E make_directory ${copy}/src
+  COMMAND ${CMAKE_COMMAND} -E copy_if_different Cargo.toml Cargo.lock ${copy}
+  COMMAND ${CMAKE_COMMAND} -E copy_if_different src/lib.rs ${copy}/src
+  COMMAND ${CARGO} build --quiet --release --locked --manifest-path ${copy}/Cargo.toml --target-dir ${LEVERET_CARGO_DIR}
   COMMAND ${CMAKE_COMMAND} -E copy ${LEVERET_CARGO_DIR}/release/libleveret_raft.a ${archive}
   COMMAND ${CMAKE_COMMAND} -DCARGO=${CARGO} -DOUTPUT=${notices} -P notices.cmake
   WORKING_DIRECTORY ${engine}

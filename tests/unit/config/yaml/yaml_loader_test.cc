@@ -8,6 +8,7 @@
 #include "config/model/effective_policy.h"
 #include "config/model/password.h"
 #include "protocol/field_table.h"
+#include "tests/unit/data_file.h"
 
 namespace leveret::config::yaml_loader_test {
 namespace {
@@ -54,7 +55,7 @@ TEST(YamlLoader, EmptySectionsMeanNone) {
 }
 
 TEST(YamlLoader, ExampleLoads) {
-  const Configuration loaded = load_yaml_file(LEVERET_EXAMPLE_YAML);
+  const Configuration loaded = load_yaml_file(test_data_file("leveret.example.yaml"));
   const Settings defaults;
   EXPECT_EQ(loaded.settings.limits.frame_max, defaults.limits.frame_max);
   EXPECT_EQ(loaded.settings.limits.heartbeat_s, defaults.limits.heartbeat_s);
