@@ -16,7 +16,9 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 FIRST_RELEASE = "a7facba"
-# Holds an empty file for each input that has passed a slow linter. All checkouts share it.
+# Every file of this commit has passed clang-tidy and clippy. Move it forward to keep a run without caches short.
+LINTED_COMMIT = "3e41e0f"
+# Holds an empty file for each input that has passed a linter. All checkouts share it.
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "leveret-lint"
 # Most of clang-tidy's time goes into library headers, so groups that include the same ones share a batch.
 SERVER_BATCHES = {"core": "core", "frontends": "core", "runtime": "runtime", "toolchain": "toolchain", "ha": "ha",
@@ -33,9 +35,23 @@ def git(*arguments):
                           capture_output=True).stdout.splitlines()
 
 
+def files_like(*patterns):
+    names = git("ls-files", "--cached", "--others", "--exclude-standard", *patterns)
+    return sorted(name for name in names if (ROOT / name).exists())
+
+
 def new_files():
     added = git("diff", "--name-only", "--diff-filter=A", "--find-renames=30%", "-l0", FIRST_RELEASE)
     return sorted({*added, *git("ls-files", "--others", "--exclude-standard")})
+
+
+def unchanged_files():
+    """The files that are the same as in LINTED_COMMIT; none if the checks have changed, or git lacks the commit."""
+    try:
+        changed = set(git("diff", "--name-only", "--no-renames", LINTED_COMMIT))
+    except subprocess.CalledProcessError:
+        return set()
+    return set() if ".clang-tidy" in changed else set(git("ls-files")) - changed
 
 
 def is_shell(name):
@@ -63,7 +79,7 @@ def tool_key(*command):
 def batch_of(name):
     """Files with the same result are checked together, which parses their headers once."""
     parts = Path(name).parts
-    if parts[:2] in (("tests", "fuzz"), ("tests", "bench")) or parts[-2] == "engine":
+    if parts[:2] == ("tests", "bench") or parts[-2] == "engine":
         return name
     if parts[0] == "server":
         return SERVER_BATCHES.get(parts[1], "management") if len(parts) > 2 else "ha"
@@ -92,28 +108,34 @@ def clang_tidy_commands(names, build, folder, all_checks):
                str(source), "--", "-std=c++20", "-I.", *defines], [marks[name] for name in changed]
 
 
-def other_commands(names, folder):
+def other_commands(names):
+    """Yields each command with the files that decide its result."""
     python = [name for name in names if name.endswith(".py")]
-    for command, files in (
-            (["ruff", "check", "--no-cache", "--select", "E,F,W,B", "--line-length", "120"], python),
-            (["shellcheck", "--external-sources"], [name for name in names if is_shell(name)]),
-            (["/usr/bin/mypy", "--strict", "--ignore-missing-imports", "--cache-dir", str(folder)],
-             [name for name in python if not name.startswith("tests/")])):
+    for command, files, also_read in (
+            (["ruff", "check", "--no-cache", "--select", "E,F,W,B", "--line-length", "120"], python, "*.py"),
+            (["shellcheck", "--external-sources"], [name for name in names if is_shell(name)], "*.sh"),
+            (["/usr/bin/mypy", "--strict", "--ignore-missing-imports", "--cache-dir", os.devnull],
+             [name for name in python if not name.startswith("tests/")], "*.py")):
         if files:
-            yield command + files
+            yield command + files, files + files_like(also_read)
     if scripts := [name for name in names if name.endswith(".js") and "/ui/" in name]:
-        yield ["tests/ui/node_modules/.bin/eslint", "--config", "tests/ui/eslint.config.js", *scripts]
-        yield ["tests/ui/node_modules/.bin/tsc", "--project", "server/management/ui"]
+        inputs = files_like("server/management/ui", "tests/ui")
+        yield ["tests/ui/node_modules/.bin/eslint", "--config", "tests/ui/eslint.config.js", *scripts], inputs
+        yield ["tests/ui/node_modules/.bin/tsc", "--project", "server/management/ui"], inputs
+
+
+def unless_passed(commands):
+    for command, inputs in commands:
+        mark = PASSED / digest(tool_key(command[0]), command, [(name, (ROOT / name).read_bytes()) for name in inputs])
+        if not mark.exists():
+            yield command, [mark]
 
 
 def clippy_commands(names):
     engine = "server/ha/cluster/engine"
-    if any(name.endswith(".rs") for name in names):
-        inputs = git("ls-files", "--cached", "--others", "--exclude-standard", f"{engine}/Cargo.*", f"{engine}/*.rs")
-        mark = PASSED / digest(tool_key("cargo", "clippy"), *map(content_key, inputs))
-        if not mark.exists():
-            yield ["cargo", "clippy", "--quiet", "--release", "--locked", "--target-dir", "build/cargo",
-                   "--manifest-path", f"{engine}/Cargo.toml", "--", "--deny", "warnings"], [mark]
+    if any(name.startswith(f"{engine}/Cargo.") or name.endswith(".rs") for name in names):
+        yield ["cargo", "clippy", "--quiet", "--release", "--locked", "--target-dir", "build/cargo", "--manifest-path",
+               f"{engine}/Cargo.toml", "--", "--deny", "warnings"], files_like(f"{engine}/Cargo.*", f"{engine}/*.rs")
 
 
 def passes(command, marks):
@@ -131,19 +153,23 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("files", nargs="*", help="in place of all that are new")
     parser.add_argument("--build", type=Path, default=ROOT / "build/release", help="a configured build directory")
-    parser.add_argument("--all-checks", action="store_true", help="with Clang's static analyzer and other slow checks")
+    parser.add_argument("--all-checks", action="store_true",
+                        help="with Clang's static analyzer and other slow checks, and also for unchanged files")
     options = parser.parse_args()
     try:
         names = options.files or new_files()
     except subprocess.CalledProcessError as error:
         print(f"lint: not possible here: no history says which files are new: {error.stderr}")
         return 0
+    skipped = set() if options.files or options.all_checks else unchanged_files()
+    changed = [name for name in names if name not in skipped]
     with tempfile.TemporaryDirectory(prefix="leveret-lint.") as folder, ThreadPoolExecutor(2) as pool:
-        sources = [name for name in names if name.endswith((".h", ".cc"))]
+        sources = [name for name in changed if name.endswith((".h", ".cc"))]
         commands = [*clang_tidy_commands(sources, options.build, Path(folder), options.all_checks),
-                    *clippy_commands(names), *((command, []) for command in other_commands(names, Path(folder)))]
+                    *unless_passed([*clippy_commands(changed), *other_commands(names)])]
         results = list(pool.map(lambda job: passes(*job), commands))
-    print(f"lint: {sum(results)} passed, {results.count(False)} failed")
+    print(f"Ran {len(results)} linter commands. Everything else has passed before.")
+    print(f"lint: {int(all(results))} passed, {results.count(False)} failed")
     return 0 if all(results) else 1
 
 
