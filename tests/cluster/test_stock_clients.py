@@ -16,10 +16,10 @@ def command_of(client, folder):
         return [sys.executable, SOURCES / "failover.py"]
     if client == "java":
         return ["java", "-cp", JARS, SOURCES / "Failover.java"]
-    environment = {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOCACHE": str(folder / "cache"),
-                   "HOME": str(folder), "PATH": os.environ["PATH"]}
-    subprocess.run(["/usr/bin/go", "build", "-o", folder / "failover", SOURCES / "failover.go"], env=environment,
-                   check=True)
+    environment = os.environ | {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "", "GOENV": "off",
+                                "GOROOT": ""}
+    subprocess.run(["/usr/bin/go", "build", "-trimpath", "-o", folder / "failover", SOURCES / "failover.go"],
+                   env=environment, check=True)
     return [folder / "failover"]
 
 

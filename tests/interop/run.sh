@@ -87,7 +87,7 @@ prepare_go() {
   local package=$sources/src/github.com/rabbitmq/amqp091-go
   [[ -d $package ]] || { missing "$package"; return 1; }
   fixed_version=$(sed -n 's/^\tbuildVersion *= "\(.*\)"/\1/p' "$package/connection.go")
-  GO111MODULE=off GOPATH=$sources GOFLAGS= GOCACHE=$work/gocache HOME=$work "$go" build \
+  GO111MODULE=off GOPATH=$sources GOFLAGS= GOENV=off "$go" build -trimpath \
     -o "$work/go_checks" "$here/go/main.go" >"$work/build" 2>&1 ||
     { echo "does not build: $(head -n 3 "$work/build" | tr '\n' ' ')"; return 1; }
   run=("$work/go_checks")
@@ -139,7 +139,7 @@ prepare_amqp10_go() {
   language=Go
   is_installed go || return 1
   fixed_version=$(sed -n 's/.*rabbitmq-amqp-go-client v//p' "$here/go10/go.mod")
-  (cd "$installed/go" && PATH=/usr/bin:$PATH go build -o "$work/go10_checks" "$here/go10/main.go") \
+  (cd "$installed/go" && PATH=/usr/bin:$PATH go build -trimpath -o "$work/go10_checks" "$here/go10/main.go") \
     >"$work/build" 2>&1 || { echo "does not build: $(head -n 9 "$work/build")"; return 1; }
   run=("$work/go10_checks")
 }

@@ -38,7 +38,7 @@ Received = namedtuple("Received", "topic payload qos retain ids properties")
 @contextlib.contextmanager
 def mosquitto(directory):
     program = shutil.which("mosquitto", path=os.environ["PATH"] + ":/usr/sbin")
-    assert program, "install the package mosquitto"
+    assert program, "mosquitto is not in PATH; tests/run.sh unpacks it into build/programs/bin"
     config, log = directory / "mosquitto.conf", []
     # Another process may take the port before Mosquitto does.
     for _ in range(5):
