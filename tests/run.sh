@@ -15,6 +15,7 @@
 set -uo pipefail
 unset CDPATH
 root=$(dirname "$(dirname "$(readlink -f "$0")")") start_folder=$PWD
+[ -z "${TMPDIR:-}" ] || TMPDIR=$(realpath "$TMPDIR")
 cd "$root" || exit 1
 work=$(mktemp -d "${TMPDIR:-/tmp}/leveret-tests.XXXXXX") || exit 1
 trap 'rm -rf "$work"' EXIT
@@ -51,10 +52,9 @@ say_what_is_left() {
 }
 
 read_switches || exit 1
-if [[ ! ${LEVERET_TEST_JOBS:-1} =~ ^[1-9][0-9]*$ ]]; then
-  echo "LEVERET_TEST_JOBS is '$LEVERET_TEST_JOBS'. Set it to a number from 1." >&2
-  exit 2
-fi
+for name in LEVERET_TEST_JOBS LEVERET_LOOPS; do
+  [[ ${!name:-1} =~ ^[1-9][0-9]*$ ]] || { echo "$name is '${!name}'. Set it to a number from 1." >&2; exit 2; }
+done
 if [ "${1:-}" = --dev ]; then
   run_dev "${@:2}"
   exit
@@ -68,6 +68,7 @@ for argument in "$@"; do
     *)
       if [ -z "$argument" ] || [ -z "${level_of[$argument]:-}${aliases[$argument]:-}" ]; then
         echo "There is no option or stage '$argument'. See tests/run.sh --help and tests/run.sh --list." >&2
+        [[ $argument != *.py && $argument != *.cc ]] || echo "To run one file: tests/run.sh --dev $argument" >&2
         exit 2
       fi
       named+=" ${aliases[$argument]:-$argument} "

@@ -86,8 +86,9 @@ use_daemon() {
   export ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
 }
 
+pytest_command=(/usr/bin/python3 -m pytest -q -p no:cacheprovider --timeout 600)
 # Each start of pytest closes its default folder to other users, which some running tests have opened.
-pytest() { /usr/bin/python3 -m pytest -q -p no:cacheprovider --timeout 600 --basetemp "$scratch/p" "$@"; }
+pytest() { "${pytest_command[@]}" --basetemp "$scratch/p" "$@"; }
 
 # Checkouts with the same sources of the cluster's engine share its build.
 cargo_folder() {

@@ -133,7 +133,9 @@ def test_a_signal_ends_the_running_jobs_in_order(run, tmp_path):
 
 @pytest.mark.parametrize(("arguments", "error"), [
     ([], "needs a test file"), (["tests/nothing.py"], "There is no file"), (["README.md"], "cannot run README.md"),
-    (["tests/unit/store/fake_disk.cc"], "defines no test")])
+    (["tests/unit/store/fake_disk.cc"], "defines no test"),
+    (["tests/unit/queue/delivery_test.cc", "-k", "x"], "but not '-k'"),
+    (["tests/unit/queue/delivery_test.cc::Purge"], "but not '::Purge'")])
 def test_dev_refuses_what_is_no_test_before_it_builds(run, arguments, error):
     code, output, _ = run("--dev", *arguments, LEVERET_STAGE_FILE="tests/stages.sh")
     assert code == 2 and error in output
