@@ -48,16 +48,22 @@ def observer(broker):
     """A connection that is open all the time and that no test may harm."""
     connection = amqp_wire.connect(broker.address)
     yield connection.channel()
-    connection.close()
+    connection.drop()
 
 
 @pytest.fixture(autouse=True)
 def alive(broker, observer):
     """No test may bring the broker down."""
     yield
+    try:
+        observer.sync()
+    except (amqp_wire.SocketClosed, OSError):
+        # A sanitizer's report is complete only when the process has ended.
+        if broker.daemon:
+            broker.daemon.wait_exit(timeout=10)
+        raise
     if broker.daemon:
         broker.daemon.check_alive()
-    observer.sync()
 
 
 @pytest.fixture

@@ -127,8 +127,9 @@ class Daemon:
             self.process.kill()
             self.process.wait()
             raise AssertionError(f"the daemon did not end within {timeout} s") from None
+        report = SANITIZER_REPORT.search(self.output())
+        assert not report, self.output()[max(0, report.start() - 500):][:20000]
         assert code == 0, f"exit code {code}:\n{self.output()[-5000:]}"
-        assert not SANITIZER_REPORT.search(self.output()), self.output()[-20000:]
         check_balance(self.output())
 
     def terminate(self):
