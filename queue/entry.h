@@ -32,16 +32,16 @@ struct Entry {
 // What a message in a queue takes in memory beside its body, roughly.
 inline constexpr std::uint64_t kMessageOverhead = 256;
 inline std::uint64_t memory_of(const Message& message) {
-  return message.image().size() + kMessageOverhead;
+  return message.image_size() + kMessageOverhead;
 }
 // What a message takes in a page beside its image, at most.
 inline constexpr std::uint64_t kStoredOverhead = 64;
 inline std::uint64_t stored_bytes_of(const Message& message) {
-  return message.image().size() + kStoredOverhead;
+  return message.image_size() + kStoredOverhead;
 }
 // The size of the image without the body.
 inline std::uint64_t header_bytes_of(const Message& message) {
-  return message.image().size() - message.body_size();
+  return message.image_size() - message.body_size();
 }
 
 }  // namespace leveret::queue

@@ -11,9 +11,9 @@ MessageRef rebuilt(const Message& message, const Changes& changes) {
       .persistent = message.persistent(),
       .priority = changes.priority.value_or(message.priority()),
       .expiration_ms = changes.expiration_ms.value_or(message.expiration_ms()),
-      .verified_sender = changes.verified_sender};
-  return changes.trailer ? Message::create(parts, message.body(), *changes.trailer)
-                         : Message::copy_with(message, parts);
+      .verified_sender = changes.verified_sender,
+      .own_deaths = changes.own_deaths.value_or(message.own_deaths())};
+  return Message::copy_with(message, parts, changes.trailer.value_or(message.trailer()));
 }
 
 std::string MessageEditor::encode() {

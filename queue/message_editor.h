@@ -20,6 +20,7 @@ struct Changes {
   // Not taken from the original, so that a copy acts for no user unless its maker says so.
   bool verified_sender = false;
   std::optional<std::string_view> trailer = {};
+  std::optional<std::uint8_t> own_deaths = {};
 };
 // The one place that makes a message out of another: body and persistence stay.
 MessageRef rebuilt(const Message& message, const Changes& changes);

@@ -85,7 +85,7 @@ std::uint64_t MessageQueue::bytes_in_journal(std::uint32_t up_to) {
   std::uint64_t bytes = 0;
   const auto add = [&](const Entry& entry) {
     const std::uint32_t file = paged_.needed_journal_file(entry);
-    if (file != 0 && file <= up_to) bytes += entry.message->image().size();
+    if (file != 0 && file <= up_to) bytes += entry.message->image_size();
   };
   for_each_in_memory(add);
   paged_.for_each_page([&add](const Page& page) {

@@ -23,7 +23,8 @@ enum class Property : std::uint8_t { kHeaders = 0x20, kPriority = 0x08, kReplyTo
 // Decodes nothing, so it is cheap enough for every delivery.
 inline bool has_property(const Message& message, Property property) {
   constexpr std::size_t kFlagsAt = protocol::kFrameHeaderBytes + protocol::kContentHeaderFixedBytes;
-  return (message.image()[message.header_frame_at() + kFlagsAt] & static_cast<int>(property)) != 0;
+  return (message.before_body()[message.header_frame_at() + kFlagsAt] &
+          static_cast<int>(property)) != 0;
 }
 
 // Empty if the message has no headers.

@@ -12,6 +12,11 @@
 
 namespace leveret::queue::store {
 
+// As restore_message(), for a record of a segment that has its own image. The message shares its
+// body with others that were read from there, and later pages can refer to that record.
+MessageRef restore_from_segment(const MessageRecord& record, const FileName& file,
+                                std::uint64_t offset);
+
 // Makes messages of the records of pages, and follows their references to shared images. It keeps
 // the last file open. Used by one thread; it blocks.
 class ImageReader {

@@ -243,7 +243,15 @@ void Journal::raise_format(std::uint32_t format) {
   if (format <= format_) return;
   format_ = format;
   is_format_pending_ = true;
+  disk_.note_format(format);
   write_notes();
+}
+
+bool Journal::allow_format(std::uint32_t format, bool is_urgent) {
+  if (format_ >= format) return true;
+  if ((is_urgent ? disk_.urgent_format_limit() : disk_.format_limit()) < format) return false;
+  raise_format(format);
+  return true;
 }
 
 void Journal::write_notes() {

@@ -73,6 +73,9 @@ class Journal {
   // Writes down that only releases which know this format version may read the store. The note
   // precedes all later appends, and later files have that version.
   void raise_format(std::uint32_t format);
+  // Raises the format if all machines that have these files can read it. Returns whether its
+  // records may be written. `is_urgent`: see Disk::urgent_format_limit().
+  bool allow_format(std::uint32_t format, bool is_urgent = false);
   std::uint32_t format() const { return format_.load(std::memory_order_acquire); }
 
   // Creates the file that comes after the current one, so that append() need not, and fills the

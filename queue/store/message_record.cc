@@ -26,7 +26,7 @@ constexpr std::uint32_t kSharedFlag = 8;
 
 std::uint32_t page_record_bytes(const Message& message) {
   return static_cast<std::uint32_t>(
-      record_bytes(kFixedBytes + kTargetBytes + message.image().size()));
+      record_bytes(kFixedBytes + kTargetBytes + message.image_size()));
 }
 
 void append_message_record_start(const MessageRecordInfo& info, const Message& message,
@@ -39,7 +39,7 @@ void append_message_record_start(const MessageRecordInfo& info, const Message& m
   put_u64(at + 8, static_cast<std::uint64_t>(message.expiration_ms()));
   put_u32(at + 16, static_cast<std::uint32_t>(targets.size()));
   put_u32(at + 20, static_cast<std::uint32_t>(settles.size()));
-  put_u32(at + 24, static_cast<std::uint32_t>(message.image().size()));
+  put_u32(at + 24, static_cast<std::uint32_t>(message.image_size()));
   std::uint32_t flags = message.persistent() ? kPersistentFlag : 0;
   if (info.rewritten) flags |= kRewrittenFlag;
   if (info.transient) flags |= kTransientFlag;
@@ -57,13 +57,16 @@ void append_message_record_start(const MessageRecordInfo& info, const Message& m
     at += kSettleBytes;
   }
   if (!info.shared) return;
-  put_u32(into->data() + begin + 24, kReferenceBytes);
   put_u32(into->data() + begin + 28, get_u32(into->data() + begin + 28) | kSharedFlag);
   std::array<char, kReferenceBytes> reference;
   put_u32(reference.data(), info.shared->place.segment);
   put_u32(reference.data() + 4, info.shared->place.offset);
   put_u32(reference.data() + 8, info.shared->bytes);
+  const std::size_t image_at = into->size();
   into->append(reference.data(), reference.size());
+  if (!info.shared->has_same_image)
+    into->append(message.before_body()).append(message.after_body());
+  put_u32(into->data() + begin + 24, static_cast<std::uint32_t>(into->size() - image_at));
 }
 
 bool parse_message_record(std::string_view payload, MessageRecord* record) {
@@ -96,14 +99,17 @@ bool parse_message_record(std::string_view payload, MessageRecord* record) {
   record->image = payload.substr(payload.size() - image);
   record->info.shared.reset();
   if ((flags & kSharedFlag) == 0) return true;
-  if (image != kReferenceBytes) return false;
-  record->info.shared = ImageReference{{get_u32(at), get_u32(at + 4)}, get_u32(at + 8)};
-  record->image = {};
+  if (image < kReferenceBytes) return false;
+  record->image.remove_prefix(kReferenceBytes);
+  record->info.shared = BodyRecord{
+      {get_u32(at), get_u32(at + 4)}, get_u32(at + 8) & INT32_MAX, record->image.empty()};
   return true;
 }
 
-MessageRef restore_message(const MessageRecord& record) {
-  return Message::restore(record.image, record.persistent, record.priority, record.expiration_ms);
+MessageRef restore_message(const MessageRecord& record, std::uint64_t source) {
+  if (record.info.shared) return nullptr;
+  return Message::restore(record.image, record.persistent, record.priority, record.expiration_ms,
+                          source);
 }
 
 }  // namespace leveret::queue::store

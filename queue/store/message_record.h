@@ -31,11 +31,6 @@ struct MessageTarget {
   bool delivered = false;  // perhaps
 };
 
-// Names the record in a segment that has the image of a message.
-struct ImageReference {
-  ImagePlace place;
-  std::uint32_t bytes = 0;  // of that record, with its header and padding
-};
 // The size of a page's record that has the image itself.
 std::uint32_t page_record_bytes(const Message& message);
 
@@ -45,8 +40,8 @@ struct MessageRecordInfo {
   bool rewritten = false;
   // In a page: the message must not survive a restart.
   bool transient = false;
-  // In a page: the record has this instead of the image.
-  std::optional<ImageReference> shared = std::nullopt;
+  // In a page: the record has this instead of the image, or instead of the body.
+  std::optional<BodyRecord> shared = std::nullopt;
 };
 
 // Everything before the message's image. With `info.shared`, that is the complete payload.
@@ -61,11 +56,11 @@ struct MessageRecord {
   std::int64_t expiration_ms = -1;
   std::vector<MessageTarget> targets;
   std::vector<QueueSeq> settles;  // messages that this one takes the place of
-  std::string_view image;         // Message::image(); empty with `info.shared`
+  std::string_view image;         // Message::image(), without what `info.shared` has
 };
 // False: not such a payload.
 bool parse_message_record(std::string_view payload, MessageRecord* record);
-// Null: the image is none.
-MessageRef restore_message(const MessageRecord& record);
+// Null: the image is none. `source`: see Message::restore().
+MessageRef restore_message(const MessageRecord& record, std::uint64_t source = 0);
 
 }  // namespace leveret::queue::store

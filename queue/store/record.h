@@ -62,8 +62,10 @@ std::uint32_t payload_crc(std::string_view bytes, std::uint32_t crc = 0);
 inline constexpr std::uint32_t kFirstFormat = 1;
 inline constexpr std::uint32_t kCompactFormat = 2;  // adds shared images and lists of seqs
 inline constexpr std::uint32_t kTrailerFormat = 3;  // adds Message::trailer()
+// Adds shared bodies, returns of messages in pages, and the offset of the clock.
+inline constexpr std::uint32_t kSharedBodyFormat = 4;
 // The newest that this release reads.
-inline constexpr std::uint32_t kFormatVersion = kTrailerFormat;
+inline constexpr std::uint32_t kFormatVersion = kSharedBodyFormat;
 std::string encode_file_header(FileKind kind, std::uint32_t version = kFirstFormat);
 enum class FileHeaderCheck : std::uint8_t { kGood, kNotOurs, kNewer };
 FileHeaderCheck check_file_header(std::string_view payload, FileKind kind, std::uint32_t* version);

@@ -21,12 +21,16 @@ void RecordBatch::begin(RecordType type) {
   buffer_.append(kRecordHeaderBytes, '\0');
 }
 
-void RecordBatch::end(std::string_view image) {
+void RecordBatch::end(const Message* large) {
   Record& record = records_.back();
   const std::size_t begin = record.header_at + kRecordHeaderBytes;
   std::uint32_t crc = payload_crc({buffer_.data() + begin, buffer_.size() - begin});
-  if (!image.empty()) crc = payload_crc(image, crc);
-  const std::uint64_t size = buffer_.size() - begin + image.size();
+  std::uint64_t size = buffer_.size() - begin;
+  if (large != nullptr) {
+    crc = payload_crc(large->after_body(), payload_crc(large->body(), crc));
+    size += large->body_size() + large->after_body().size();
+    buffer_.append(large->after_body());
+  }
   LEVERET_ASSERT(size <= kRecordPayloadMax);
   record.payload_crc = crc;
   record.payload_size = static_cast<std::uint32_t>(size);
@@ -41,13 +45,15 @@ RecordBatch::Index RecordBatch::add_message(const MessageRecordInfo& info,
                                             const std::vector<QueueSeq>& settles) {
   begin(RecordType::kMessage);
   append_message_record_start(info, *message, targets, settles, &buffer_);
-  const std::string_view image = info.shared ? std::string_view() : message->image();
-  if (image.size() < kLargeImage) {
-    buffer_.append(image);
-    end({});
+  if (info.shared) {
+    end(nullptr);
+  } else if (message->image_size() < kLargeImage && !message->borrows_body()) {
+    buffer_.append(message->before_body().data(), message->image_size());
+    end(nullptr);
   } else {
+    buffer_.append(message->before_body());
     large_.push_back({buffer_.size(), message});
-    end(image);
+    end(message.get());
   }
   return records_.size() - 1;
 }
@@ -63,7 +69,7 @@ void RecordBatch::add_settles(const std::vector<SettleRun>& runs, RecordType typ
     put_u32(into + 16, run.length);
     into += kRunBytes;
   }
-  end({});
+  end(nullptr);
 }
 
 // Older releases would take a new type of record for damage, but they skip runs of length 0.
@@ -89,7 +95,7 @@ void RecordBatch::add_place(RecordType type, const JournalPlace& place) {
 void RecordBatch::add(RecordType type, std::string_view payload) {
   begin(type);
   buffer_.append(payload);
-  end({});
+  end(nullptr);
 }
 
 void RecordBatch::clear() {
@@ -120,8 +126,7 @@ const std::vector<iovec>& RecordBatch::parts() {
   };
   for (const Large& large : large_) {
     add_bytes(buffer_.data() + at, large.after - at);
-    const std::string_view image = large.message->image();
-    add_bytes(image.data(), image.size());
+    add_bytes(large.message->body().data(), large.message->body_size());
     at = large.after;
   }
   add_bytes(buffer_.data() + at, buffer_.size() - at);

@@ -86,14 +86,15 @@ class RecordBatch {
     std::uint32_t payload_size;
     RecordType type;
   };
-  // A large image that is written from its message, behind bytes_ up to `after`.
+  // A large body that is written from its message, behind bytes_ up to `after`.
   struct Large {
     std::size_t after;
     MessageRef message;
   };
 
   void begin(RecordType type);
-  void end(std::string_view image);
+  // `large`: if not null, the record continues with its body and the rest of its image.
+  void end(const Message* large);
 
   std::string buffer_;
   std::vector<Record> records_;

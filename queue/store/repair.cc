@@ -155,7 +155,7 @@ DiskFailure Repair::read() {
       const auto [at, fresh] = index.try_emplace(entry.message.get(), journal_.size());
       if (fresh) journal_.push_back({entry.message, entry.published_at, {}});
       journal_[at->second].targets.push_back({{id, entry.seq.value}, entry.delivery_count});
-      if (fresh) total_ += entry.message->image().size();
+      if (fresh) total_ += entry.message->image_size();
     }
     queues_[id] = {queue.last_seq, queue.delivered_up_to, std::move(queue.pages)};
   }
@@ -278,7 +278,7 @@ DiskFailure Repair::write_journal() {
     }
     // It stands in an older file, too, as long as that is there.
     batch.add_message({entry.published_wall_ms, true}, entry.message, entry.targets, {});
-    report(entry.message->image().size());
+    report(entry.message->image_size());
     if (batch.bytes() < kRepairWriteBytes) continue;
     if (auto error = flush()) return error;
   }

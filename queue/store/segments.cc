@@ -15,6 +15,13 @@ constexpr std::uint64_t kWriteBytes = 256 * 1024;
 // A file is sparse if it has more than so many times its live bytes.
 constexpr std::uint64_t kSparseFactor = 3;
 
+// REQUIRES: the two have the same body.
+bool have_same_record(const Message& a, const Message& b) {
+  return a.before_body() == b.before_body() && a.after_body() == b.after_body() &&
+         a.persistent() == b.persistent() && a.priority() == b.priority() &&
+         a.expiration_ms() == b.expiration_ms();
+}
+
 // Records beyond the first 4 GiB of a file are not shared.
 ImagePlace image_place(std::uint32_t segment, std::uint64_t offset) {
   if (offset > UINT32_MAX) return {};
@@ -24,7 +31,6 @@ ImagePlace image_place(std::uint32_t segment, std::uint64_t offset) {
 }  // namespace
 
 Entry PageMessage::to_entry() && {
-  message->set_paged_at(image);
   return {.seq = seq,
           .message = std::move(message),
           .published_at = published_wall_ms,
@@ -33,20 +39,48 @@ Entry PageMessage::to_entry() && {
           .appended = !transient};
 }
 
-std::optional<ImagePlace> Segments::find_or_place_image(Message& message, ImagePlace here) {
-  const Lock lock(mutex_);
-  ImagePlace* copy = nullptr;
-  for (ImagePlace place = message.paged_at(); place.segment != 0; place = *copy) {
-    if (place.segment == here.segment) return place;
-    // A file that was removed or could not be written is not found, as numbers are never reused.
-    const auto file = segments_.find(place.segment);
-    if (file == segments_.end()) break;
-    if (!file->second.vacated && !file->second.damaged) return place;
-    copy = &file->second.copies[place.offset];
+std::optional<BodyRecord> Segments::find_or_place_image(Message& message, ImagePlace here) {
+  Message& owner = message.body_owner();
+  const bool is_like_owner = have_same_record(message, owner);
+  const bool may_share_body = format_limit() >= kSharedBodyFormat;
+  const bool uses_owner = is_like_owner || may_share_body;
+  BodyRecord found = message.paged_at();
+  if (found.place.segment == 0 && uses_owner) {
+    found = owner.paged_at();
+    found.has_same_image &= is_like_owner;
   }
-  if (copy != nullptr) *copy = here;
-  message.set_paged_at(here);
+  const Lock lock(mutex_);
+  BodyRecord* copy = nullptr;
+  bool is_like_copied = false;
+  while (found.place.segment != 0 && (found.has_same_image || may_share_body)) {
+    if (found.place.segment == here.segment) return found;
+    // A file that was removed or could not be written is not found, as numbers are never reused.
+    const auto file = segments_.find(found.place.segment);
+    if (file == segments_.end()) break;
+    if (!file->second.vacated && !file->second.damaged) return found;
+    is_like_copied = found.has_same_image;
+    copy = &file->second.copies[found.place.offset];
+    found = *copy;
+    found.has_same_image &= is_like_copied;
+  }
+  const std::uint32_t bytes = page_record_bytes(message);
+  if (copy != nullptr) *copy = {here, bytes, is_like_copied};
+  if (uses_owner) owner.set_paged_at({here, bytes, is_like_owner});
+  message.set_paged_at({here, bytes, true});
   return std::nullopt;
+}
+
+// A reference costs a read of its own. But without any, the pages of a wide fan-out take hundreds
+// of times the space of its journal records.
+std::uint64_t Segments::least_shared_bytes(const std::vector<PageWrite>& pages) {
+  constexpr std::uint64_t kSpaceFactor = 32;
+  std::uint64_t bytes = 0;
+  for (const PageWrite& page : pages) {
+    for (const Entry& entry : *page.run) {
+      if (entry.message->body_size() < shared_body_bytes_) bytes += entry.message->image_size();
+    }
+  }
+  return has_free_space(kSpaceFactor * bytes) ? shared_body_bytes_ : 0;
 }
 
 DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrite>& pages,
@@ -59,7 +93,9 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
   RecordBatch batch;
   std::uint64_t offset = 0;
   std::uint64_t references = 0;
+  std::uint32_t used_format = kFirstFormat;
   const bool may_share = format_limit() >= kCompactFormat;
+  const std::uint64_t least_shared = least_shared_bytes(pages);
   std::vector<MessageTarget> target(1);
   const auto flush = [&]() -> DiskFailure {
     batch.seal(name, offset);
@@ -79,11 +115,13 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
         MessageRecordInfo info;
         info.published_wall_ms = entry.published_at + wall_minus_monotonic;
         info.transient = !entry.appended && !entry.message->persistent();
-        if (may_share && entry.message->body_size() >= shared_body_bytes_) {
+        if (may_share && entry.message->body_size() >= least_shared) {
           const ImagePlace here = image_place(name.number, offset + batch.bytes());
-          if (const auto place = find_or_place_image(*entry.message, here)) {
-            info.shared = ImageReference{*place, page_record_bytes(*entry.message)};
-            where.add_shared(place->segment, info.shared->bytes);
+          info.shared = find_or_place_image(*entry.message, here);
+          if (info.shared) {
+            where.add_shared(info.shared->place.segment, info.shared->bytes);
+            used_format = std::max(
+                used_format, info.shared->has_same_image ? kCompactFormat : kSharedBodyFormat);
             ++references;
           }
         }
@@ -104,7 +142,7 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
   }
   bytes_written_ += offset;
   references_written_ += references;
-  add({name, offset, references > 0 ? kCompactFormat : kFirstFormat});
+  add({name, offset, used_format});
   for (const PageLocation& where : locations) count_page(where);
   return locations;
 }
@@ -168,7 +206,8 @@ std::optional<std::vector<PageMessage>> Segments::read(
     // A salvaged page does not keep the files that only its settled messages refer to.
     if (shared && std::ranges::count(where.shared, image.segment, &SharedRecords::segment) == 0)
       continue;
-    auto message = images.restore(record);
+    auto message =
+        shared ? images.restore(record) : restore_from_segment(record, *name, next->offset);
     if (!message) {
       if (may_wait && message.error().used_up()) return std::nullopt;
       const bool is_repeated = std::exchange(reported_segment, image.segment) == image.segment &&
@@ -177,7 +216,7 @@ std::optional<std::vector<PageMessage>> Segments::read(
     } else if (*message != nullptr) {
       messages.push_back({MessageSeq(target.place.seq), std::move(*message),
                           record.info.published_wall_ms, target.delivery_count, target.delivered,
-                          record.info.transient, image});
+                          record.info.transient});
     }
   }
   if (reader.sound_end() < end) {
@@ -301,6 +340,7 @@ void Segments::add(const Segment& segment) {
   const Lock lock(mutex_);
   bytes_on_disk_ += segment.bytes;
   if (segment.format >= kCompactFormat) ++compact_files_;
+  if (segment.format >= kSharedBodyFormat) shares_bodies_ = true;
   segments_[segment.name.number] = segment;
 }
 

@@ -35,7 +35,6 @@ struct PageMessage {
   std::uint32_t delivery_count = 0;
   bool redelivered = false;
   bool transient = false;
-  ImagePlace image = {};
 
   // For writing the message to another page, with a `wall_minus_monotonic` of 0.
   Entry to_entry() &&;
@@ -43,9 +42,6 @@ struct PageMessage {
 
 // By segment number: the bytes that live messages need. A shared image counts for each queue.
 using SegmentUse = std::map<std::uint32_t, std::uint64_t>;
-
-// A smaller body is not worth the separate read that a reference costs.
-inline constexpr std::uint64_t kSharedBodyBytes = 4096;
 
 // The files that hold pages. A file is written once, and removed when no page needs it
 // and no saved state speaks of it. A large message that is in a file already is not written again:
@@ -106,7 +102,10 @@ class Segments {
   // Any thread may call the next three functions, which take no lock.
   std::uint64_t bytes_on_disk() const { return bytes_on_disk_; }
   // The format version that the present files may need, and the newest one that may be written.
-  std::uint32_t format() const { return compact_files_ > 0 ? kCompactFormat : kFirstFormat; }
+  std::uint32_t format() const {
+    if (shares_bodies_) return kSharedBodyFormat;
+    return compact_files_ > 0 ? kCompactFormat : kFirstFormat;
+  }
   std::uint32_t format_limit() const { return std::max(format(), disk_.format_limit()); }
 
  private:
@@ -117,14 +116,16 @@ class Segments {
     std::uint32_t pages = 0;  // that need it
     bool damaged = false;
     bool vacated = false;
-    std::map<std::uint32_t, ImagePlace> copies = {};  // Where its images have gone, by offset.
+    std::map<std::uint32_t, BodyRecord> copies = {};  // Where its images have gone, by offset.
   };
 
   void add(const Segment& segment);
+  // The size from which a body is shared, for a file with these pages.
+  std::uint64_t least_shared_bytes(const std::vector<PageWrite>& pages);
   void count_page(const PageLocation& where);
-  // Returns a copy of the image that a record at `here` may refer to. If there is none, that record
+  // Returns a copy of the body that a record at `here` may refer to. If there is none, that record
   // must have the image, and later ones will refer to it.
-  std::optional<ImagePlace> find_or_place_image(Message& message, ImagePlace here);
+  std::optional<BodyRecord> find_or_place_image(Message& message, ImagePlace here);
   // `may_wait`: try_read()'s way.
   std::optional<std::vector<PageMessage>> read(StoreId queue, const PageLocation& where,
                                                const std::function<void(const Damage&)>& on_damage,
@@ -140,6 +141,7 @@ class Segments {
   std::uint64_t references_written_ = 0;
   std::atomic<std::uint64_t> bytes_on_disk_{0};
   std::atomic<std::uint32_t> compact_files_{0};  // those of kCompactFormat
+  std::atomic<bool> shares_bodies_{false};       // a file has had kSharedBodyFormat
 };
 
 }  // namespace leveret::queue::store

@@ -68,11 +68,7 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
 Store::~Store() = default;
 
 bool Store::allow_trailers() {
-  if (journal_->format() >= kTrailerFormat) return true;
-  if (disk_.urgent_format_limit() < kTrailerFormat) return false;
-  journal_->raise_format(kTrailerFormat);
-  disk_.note_format(kTrailerFormat);
-  return true;
+  return journal_->allow_format(kTrailerFormat, /*is_urgent=*/true);
 }
 
 RestoredQueue Store::take_restored(StoreId id) {
@@ -318,6 +314,7 @@ void Store::write_state() {
     std::move(state.queue_states.begin(), state.queue_states.end(),
               std::back_inserter(queue_states));
   }
+  if (saved.format >= kTrailerFormat) journal_->raise_format(saved.format);
   // In this order: the current file may be closed any moment.
   const std::uint32_t current = journal_->current_file();
   const std::vector<Journal::FileInfo> files = journal_->closed_files();

@@ -109,17 +109,19 @@ void Chunk::append(const Message& message, std::uint64_t seq, std::int64_t time_
   start[5 + kOffsetHeader.copy(&start[5], kOffsetHeader.size())] = 'l';
   protocol::store_u64(&start[start.size() - 8], frontier.end);
 
-  const std::string_view image = message.image();
+  const std::string_view image = message.before_body();
   const auto flags_at = static_cast<std::size_t>(message.properties().data() - image.data());
   const std::size_t cut = flags_at + headers_at(message.properties());
   const std::size_t replaced = had_headers ? 4 : 0;
   const auto growth = static_cast<std::uint32_t>(start.size() - replaced);
   frontier = {frontier.end + 1, seq, std::max(frontier.time_ms, time_ms)};
-  add_item_head(items, frontier.end - 1, frontier.time_ms, image.size() + growth);
+  add_item_head(items, frontier.end - 1, frontier.time_ms, message.image_size() + growth);
   items.append(image.substr(0, cut))
       .append(start.data(), start.size())
-      .append(image.substr(cut + replaced));
-  char* copy = &items[items.size() - image.size() - growth];
+      .append(image.substr(cut + replaced))
+      .append(message.body())
+      .append(message.after_body());
+  char* copy = &items[items.size() - message.image_size() - growth];
   char* frame_size = copy + message.header_frame_at() + 3;
   protocol::store_u32(frame_size, protocol::load_u32(frame_size) + growth);
   protocol::store_u16(copy + flags_at, protocol::load_u16(copy + flags_at) | kHasHeaders);

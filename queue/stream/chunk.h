@@ -55,8 +55,10 @@ struct Chunk {
     std::int64_t time_ms = 0;
     std::string_view image;  // The encoded message, with the header x-stream-offset.
 
-    // Returns null if the bytes are not a valid message.
-    MessageRef message() const { return Message::restore(image, false, 0, -1); }
+    // Returns null if the bytes are not a valid message. `source`: see Message::restore().
+    MessageRef message(std::uint64_t source = 0) const {
+      return Message::restore(image, false, 0, -1, source);
+    }
   };
 
   // Returns null if the payload is invalid. The filter of the result is empty.

@@ -28,13 +28,13 @@ void Log::append(const Message& message, std::uint64_t seq, std::int64_t time_ms
   // An item is at most so many bytes larger than its message.
   constexpr std::size_t kItemBytes = 49;
   if (tail_.size() > full_chunks_ &&
-      tail_.back()->items.size() + message.image().size() + kItemBytes > kChunkBytes)
+      tail_.back()->items.size() + message.image_size() + kItemBytes > kChunkBytes)
     close_chunk();
   if (tail_.size() == full_chunks_) {
     open_chunk();
     // Only a busy stream is likely to fill the chunk, so the others reserve little.
     tail_.back()->items.reserve(
-        std::max(full_chunks_ > 0 ? chunk_bytes_ : 0, message.image().size() + kItemBytes));
+        std::max(full_chunks_ > 0 ? chunk_bytes_ : 0, message.image_size() + kItemBytes));
   }
   tail_.back()->append(message, seq, time_ms);
   if (tail_.back()->items.size() >= chunk_bytes_) close_chunk();
@@ -160,14 +160,21 @@ const Segment* Log::segment_for(const Wanted& wanted) const {
   return at == segments_.end() ? nullptr : &*at;
 }
 
+bool Log::may_read(const Wanted& wanted) const {
+  const Segment& segment = *segment_for(wanted);
+  return segment.bytes <= segment.messages * kChunkBytes || shared_.has_memory();
+}
+
 void Log::read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then) {
   constexpr MonotonicMs kKeepCachedMs = 10'000;
   keep_cached_until_ = shared_.clock.now_ms() + kKeepCachedMs;
   const Segment segment = *segment_for(wanted);
+  const auto claim = std::make_shared<MemoryClaim>(MemoryPool::kBudget,
+                                                   2 * segment.bytes / (segment.messages + 1));
   run_on(
       shared_.store.reader,
       [&disk = shared_.store.disk, segment, wanted] { return read_chunks(disk, segment, wanted); },
-      [this, wanted, then, salt = segment.salt](const DiskResult<ChunksRead>& found) {
+      [this, wanted, then, claim, salt = segment.salt](const DiskResult<ChunksRead>& found) {
         // Retention or compaction may have removed the file during the read.
         if (const Segment* now = segment_for(wanted); now == nullptr || now->salt != salt) {
           const ChunksRead nothing;

@@ -194,6 +194,11 @@ void Readers::read_for_next() {
       ready_.push_back(reader->id.value);
       continue;
     }
+    if (!log_.may_read(wanted)) {
+      // The next wake() tries again.
+      at_end_.insert(reader->id.value);
+      continue;
+    }
     reading_ = true;
     log_.read(wanted,
               [this, id = reader->id.value, asked = wanted.offset](const ChunksRead* found) {
@@ -244,7 +249,13 @@ bool Readers::next(std::size_t* budget, Effect* delivery) {
     *budget -= std::min(*budget, 1 + item.image.size() / 256);
     if (item.offset < reader->wanted.offset) continue;
     reader->wanted.offset = item.offset + 1;
-    MessageRef message = item.time_ms < reader->wanted.since_ms ? nullptr : item.message();
+    // Readers share large bodies. Smaller ones are copied to their sockets' buffers at once.
+    constexpr std::size_t kLargeItemBytes = std::size_t{16} * 1024;
+    const bool is_large = item.image.size() >= kLargeItemBytes;
+    const std::uint64_t source = is_large ? (std::hash<Readers*>()(this) << 16) + item.offset : 0;
+    MessageRef message = item.time_ms < reader->wanted.since_ms ? nullptr : item.message(source);
+    // The reader may now wait for a long time, and its chunk is a second copy of the message.
+    if (is_large && reader->at == reader->chunk->items.size()) reader->chunk = nullptr;
     if (!message) continue;
     const Filtered filtered = apply_filters(*reader, *message);
     *budget -= std::min(*budget, filtered.cost);

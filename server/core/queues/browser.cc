@@ -33,8 +33,9 @@ void with_queue(Loop& home, const QueueId& id,
 // A stream keeps only the image, and a copy in a queue needs what its properties mean.
 queue::MessageRef as_published(const queue::Message& message) {
   const queue::MessageView properties(message);
-  return queue::Message::restore(
-      message.image(), properties.delivery_mode == 2, properties.priority.value_or(0),
+  return queue::Message::restore_around(
+      message, std::string(message.before_body()).append(message.after_body()),
+      properties.delivery_mode == 2, properties.priority.value_or(0),
       whole_number<std::int64_t>(properties.expiration.value_or("")).value_or(-1));
 }
 

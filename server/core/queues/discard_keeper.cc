@@ -41,7 +41,7 @@ void DiscardKeeper::add(std::string_view vhost, DiscardLabel label, queue::store
   }
   store_of(loop_).settle_later(source, effect);
   batch->effects.push_back(effect);
-  const std::uint64_t bytes = effect.message->image().size() + kMoveOverhead;
+  const std::uint64_t bytes = effect.message->image_size() + kMoveOverhead;
   batch->bytes += bytes;
   waiting_bytes_ += bytes;
   if (batch->label.reason == DiscardReason::kOverflow) overflow_bytes_ += bytes;

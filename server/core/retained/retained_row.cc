@@ -80,8 +80,9 @@ void bind_row(sqlite::Statement& statement, const MessageRow& row) {
   for (std::size_t i = 0; i < numbers.size(); ++i)
     statement.bind(kNumberColumns[i] + 1, numbers[i]);
   statement.bind_blob(kTopicColumn + 1, row.topic);
-  statement.bind(kChecksumColumn + 1, checksum_of(numbers, row.topic, message.image()));
-  statement.bind_blob(kImageColumn + 1, message.image());
+  const std::string image = message.image();
+  statement.bind(kChecksumColumn + 1, checksum_of(numbers, row.topic, image));
+  statement.bind_blob(kImageColumn + 1, image);
 }
 
 std::optional<MessageRow> read_row(const sqlite::Statement& statement) {
@@ -95,9 +96,10 @@ std::optional<MessageRow> read_row(const sqlite::Statement& statement) {
   const std::string_view image = statement.bytes(kImageColumn);
   if (checksum_of(numbers, topic, image) != statement.integer(kChecksumColumn)) return std::nullopt;
   const auto [vhost_id, expires_at, size, qos, persistent, priority, expiration_ms] = numbers;
-  MessageRow row{vhost_id, std::string(topic), expires_at, static_cast<std::uint8_t>(qos),
-                 queue::Message::restore(image, persistent != 0,
-                                         static_cast<std::uint8_t>(priority), expiration_ms)};
+  MessageRow row{
+      vhost_id, std::string(topic), expires_at, static_cast<std::uint8_t>(qos),
+      queue::Message::restore(image, persistent != 0, static_cast<std::uint8_t>(priority),
+                              expiration_ms, std::hash<std::string_view>()(topic))};
   if (!row.message) return std::nullopt;
   return row;
 }

@@ -66,17 +66,17 @@ void write_body_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId c
 
 void write_message_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
                           const queue::MessageRef& message, const DeliverStart& start) {
-  const std::string_view image = message->image();
+  const char* image = message->before_body().data();
   const std::uint32_t header_at = message->header_frame_at();
   const std::uint32_t body_at = message->body_frame_at();
-  const bool whole =
-      message->body_size() < OutputQueue::kBorrowFrom && body_fits(*message, frame_max);
+  const bool whole = message->body_size() < OutputQueue::kBorrowFrom && !message->borrows_body() &&
+                     body_fits(*message, frame_max);
   const std::size_t copied = whole ? message->trailer_at() : body_at;
 
   Buffer& out = output.buffer();
   char* at = out.prepare(start_bytes(start) + copied);
   at = put_start(at, channel, start, header_at);
-  std::memcpy(at, image.data(), copied);
+  std::memcpy(at, image, copied);
   store_u16(at + header_at + 1, channel.value);
   if (body_at < copied) store_u16(at + body_at + 1, channel.value);
   out.commit(start_bytes(start) + copied);
@@ -101,12 +101,12 @@ void write_relayed_frames(OutputQueue& output, ChannelId channel,
 
 void write_content_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
                           const queue::MessageRef& message) {
-  const std::string_view image = message->image();
+  const char* image = message->before_body().data();
   const std::uint32_t header_at = message->header_frame_at();
   const std::size_t header_size = message->body_frame_at() - header_at;
   Buffer& out = output.buffer();
   char* at = out.prepare(header_size);
-  std::memcpy(at, image.data() + header_at, header_size);
+  std::memcpy(at, image + header_at, header_size);
   store_u16(at + 1, channel.value);
   out.commit(header_size);
   write_body_frames(output, frame_max, channel, message);

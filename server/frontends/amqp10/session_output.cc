@@ -15,9 +15,12 @@ constexpr std::uint64_t kWaitingRepliesBytesMax = std::uint64_t{16} << 20;
 
 bool may_borrow_piece(const OutgoingDelivery& delivery, std::string_view bytes) {
   if (bytes.size() < OutputQueue::kBorrowFrom || delivery.owner == nullptr) return false;
-  const std::string_view image = (*delivery.owner)->image();
-  return std::less_equal()(image.data(), bytes.data()) &&
-         std::less()(bytes.data(), image.data() + image.size());
+  const auto lies_in = [bytes](std::string_view part) {
+    return std::less_equal()(part.data(), bytes.data()) &&
+           std::less()(bytes.data(), part.data() + part.size());
+  };
+  const queue::Message& owner = **delivery.owner;
+  return lies_in(owner.body()) || lies_in(owner.after_body()) || lies_in(owner.before_body());
 }
 
 void append_payload(OutputQueue& output, const OutgoingDelivery& delivery, std::size_t from,

@@ -93,7 +93,7 @@ MessageSeq Ledger::add_note(std::string_view kind, std::string_view fields) {
 
 bool Ledger::is_large(const queue::Message& message) {
   constexpr std::size_t kMarkerBytesMax = 1024;
-  return message.image().size() > kMarkerBytesMax;
+  return message.image_size() > kMarkerBytesMax;
 }
 
 MessageSeq Ledger::shrink(MessageSeq marker, std::uint16_t packet_id, bool must_retain) {

@@ -9,7 +9,8 @@
 namespace leveret::server::mqtt {
 
 std::size_t hash_of_image(const queue::Message& message) {
-  return std::hash<std::string_view>()(message.image());
+  const std::hash<std::string_view> hash;
+  return 31 * hash(message.before_body()) + hash(message.body());
 }
 
 std::string QueuedUpdates::updated_topic(const queue::Message& message) const {

@@ -33,8 +33,8 @@ void SentCopies::restore(const Ledger::Note& note) {
 }
 
 void SentCopies::remember(const Copy& copy, MessageSeq marker) {
-  notes_[copy.packet_id] = {marker, copy.message->image().size()};
-  bytes_ += copy.message->image().size();
+  notes_[copy.packet_id] = {marker, copy.message->image_size()};
+  bytes_ += copy.message->image_size();
 }
 
 void SentCopies::remove(std::uint16_t packet_id) {
