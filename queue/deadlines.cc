@@ -27,6 +27,8 @@ std::optional<Deadlines::Item> Deadlines::take_before(MonotonicMs at, MessageSeq
   std::pop_heap(heap_.begin(), heap_.end(), later);
   const Item item = heap_.back();
   heap_.pop_back();
+  constexpr std::size_t kKeptCapacity = 1024;
+  if (heap_.capacity() > kKeptCapacity + 4 * heap_.size()) heap_.shrink_to_fit();
   return item;
 }
 

@@ -7,6 +7,7 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
+#include "queue/counted_allocator.h"
 
 namespace leveret::queue {
 
@@ -27,10 +28,11 @@ class Deadlines {
   // The soonest item if it comes before one of that deadline and seq.
   std::optional<Item> take_before(MonotonicMs at, MessageSeq seq);
   std::size_t size() const { return heap_.size(); }
-  void clear() { heap_ = {}; }
+  void clear() { heap_ = Heap(); }
 
  private:
-  std::vector<Item> heap_;
+  using Heap = std::vector<Item, CountedAllocator<Item>>;
+  Heap heap_;
 };
 
 }  // namespace leveret::queue

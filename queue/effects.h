@@ -1,5 +1,6 @@
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <vector>
 
@@ -12,6 +13,13 @@
 namespace leveret::queue {
 
 enum class DeadLetterReason : std::uint8_t { kRejected, kExpired, kMaxLength, kDeliveryLimit };
+
+// Why such a message is dropped if its queue has no dead-letter exchange.
+inline config::DiscardReason discard_reason_of(DeadLetterReason reason) {
+  using enum config::DiscardReason;
+  constexpr std::array kReasons{kRejected, kExpired, kOverflow, kDeliveryLimit};
+  return kReasons[static_cast<std::size_t>(reason)];
+}
 
 // Something a queue wants done outside itself. The server carries effects out in order.
 struct Effect {
@@ -51,7 +59,7 @@ struct Effect {
   std::uint32_t journal_file = 0;
   std::uint32_t left_file = 0;  // kAppend: the one that it no longer needs
   PageNumber page = 0;
-  // kAppend, rewritten: the journal has the message, and needs only its delivery count and retry
+  // kAppend, rewritten: the store has the message, and needs only its delivery count and retry
   // time.
   bool return_only = false;
   config::DiscardReason discarded = config::DiscardReason::kUnroutable;

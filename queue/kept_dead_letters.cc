@@ -82,6 +82,9 @@ KeptDeadLetters::Letter* KeptDeadLetters::find_under_way(MessageSeq seq) {
 }
 
 void KeptDeadLetters::postpone(Letter& letter, MonotonicMs now) {
+  if (!letter.restart_memory && letter.entry.appended)
+    letter.restart_memory =
+        std::make_unique<MemoryClaim>(MemoryPool::kBudget, letter.entry.message->body_size());
   letter.waits = true;
   ++waiting_;
   retry_at_ = std::min(retry_at_, now + kRetryMs);

@@ -3,10 +3,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 
 #include "queue/effects.h"
 #include "queue/entry.h"
+#include "queue/memory_claim.h"
 
 namespace leveret::queue {
 
@@ -21,6 +23,9 @@ class KeptDeadLetters {
     bool waits = false;  // no kDeadLetter of it is under way
     // The version of the routes under which its rules were too costly; 0: none.
     std::uint64_t too_costly_under = 0;
+    // The letter has its own record in the journal, so after a restart its body is no longer
+    // shared.
+    std::unique_ptr<MemoryClaim> restart_memory = nullptr;
 
     // Writes the death into the entry, for the store. False: it stood there already.
     bool note_death();

@@ -15,7 +15,8 @@ enum class MemoryPool : std::uint8_t {
   kLargeReserve,  // one page that is too large for kReserve
 };
 
-// Bytes that are set aside for a page while it is being read. Any thread.
+// Bytes that are set aside for messages to come, such as those of a page that is being read. Any
+// thread.
 class MemoryClaim {
  public:
   MemoryClaim(MemoryPool pool, std::uint64_t bytes) : pool_(pool), bytes_(bytes) {

@@ -23,7 +23,7 @@ MessageQueue::MessageQueue(const QueueOptions& options, MonotonicMs now)
       mark_(options.journal_file != nullptr),
       paged_(options, settings_, ready_, deadlines_, mark_),
       field_reader_(options.field_reader),
-      dead_letter_space_(options.dead_letter_space),
+      budget_(*options.budget),
       last_used_(now) {
   apply_deduplication();
   consumers_.set_queue_paused(settings_.paused);
@@ -146,7 +146,7 @@ bool MessageQueue::exceeds_limits() const {
 void MessageQueue::enforce_limits(Effects* effects) {
   if (expendable_ && !trim_expendable(effects)) return;
   if (settings_.overflow != config::Overflow::kDropHead) return;
-  while (!ready_.empty() && exceeds_limits()) {
+  while (!ready_.empty() && exceeds_limits() && !has_too_many_held()) {
     const std::size_t level = settings_.overflow_drops == config::OverflowDrops::kHighestPriority
                                   ? ready_.highest()
                                   : ready_.lowest();
@@ -306,7 +306,7 @@ bool MessageQueue::pump(MonotonicMs now, std::size_t budget, Effects* effects) {
     if (budget == 0) return true;
     const Entry* front = ready_.front();
     if (front == nullptr) {
-      paged_.read_ahead(effects);
+      paged_.read_ahead(effects, /*is_awaited=*/true);
       // A page that could not be written has its messages at hand.
       if (ready_.front() == nullptr) return false;
       continue;
@@ -333,12 +333,13 @@ bool MessageQueue::ready_to_get(MonotonicMs now, Effects* effects) {
   const Entry* front = nullptr;
   while (front == nullptr) {
     if (ready_.empty() || settings_.paused) return true;
+    if (has_too_many_held()) return held_deaths_->room != Room::kSoon;
     if (selection_) {
       const Selection::Found found = selection_->find_for_get(now, effects);
       if (found.entry == nullptr) return !found.pending;
       front = found.entry;
     } else {
-      paged_.read_ahead(effects);
+      paged_.read_ahead(effects, /*is_awaited=*/true);
       front = ready_.front();
     }
     if (front == nullptr) return false;
@@ -358,7 +359,7 @@ std::optional<Got> MessageQueue::get(bool no_ack, MonotonicMs now, Effects* effe
                                      std::uint32_t frame_max) {
   last_used_ = now;
   expire(now, effects);
-  if (settings_.paused) return std::nullopt;
+  if (settings_.paused || has_too_many_held()) return std::nullopt;
   const Selection::Found found =
       selection_ ? selection_->find_for_get(now, effects) : Selection::Found{ready_.front()};
   const Entry* next = found.entry;
@@ -409,6 +410,7 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
   }
   selection_.reset();
   consumers_.clear();
+  flush_held_deaths(effects);
   const auto unacked = std::exchange(unacked_, {});
   for (const auto& [seq, held] : unacked) drop(held.entry, {DiscardReason::kQueueDeleted}, effects);
   unacked_bytes_ = 0;
@@ -427,7 +429,8 @@ QueueCounts MessageQueue::counts() const {
     counts.unacked -= held_deaths_->count;
     counts.unacked_bytes -= held_deaths_->body_bytes;
     counts.dead += held_deaths_->count;
-    counts.awaits_disk = true;
+    counts.awaits_disk = held_deaths_->room == Room::kNoDisk;
+    counts.is_forwarding = held_deaths_->room == Room::kSoon;
   }
   return counts;
 }

@@ -26,6 +26,7 @@
 #include "queue/effects.h"
 #include "queue/entry.h"
 #include "queue/expendable_messages.h"
+#include "queue/held_deaths.h"
 #include "queue/kept_dead_letters.h"
 #include "queue/message.h"
 #include "queue/page.h"
@@ -242,8 +243,10 @@ class MessageQueue {
     return none ? std::nullopt : soonest_deadline();
   }
   void on_timer(MonotonicMs now, Effects* effects);
-  // Dead letters wait for disk space. The next on_timer() must then be followed by pump().
-  bool awaits_disk() const { return held_deaths_ != nullptr; }
+  // Null unless dead letters wait for room. The next on_timer() must then be followed by pump().
+  const HeldDeaths* held_deaths() const { return held_deaths_.get(); }
+  // While this is true, dead letters wait as on a full disk. Returns whether it has changed.
+  bool set_awaits_target(bool awaits) { return std::exchange(awaits_target_, awaits) != awaits; }
 
   // The store. Messages beyond a budget go to pages on the disk and come back before they are due;
   // see Page.
@@ -405,17 +408,22 @@ class MessageQueue {
   // Returns an entry to the ready list. `due`: when it may be delivered again.
   void put_back(Entry entry, std::optional<MonotonicMs> due = std::nullopt);
 
-  // Dead letters on a full disk: message_queue_held.cc.
+  // Dead letters that wait for room: message_queue_held.cc.
 
-  // As discard(), without asking for disk space.
+  // As discard(), without asking for room.
   void discard_now(const Entry& entry, DeadLetterReason reason, Effects* effects);
   void expire_in_page(MessageSeq seq, Effects* effects);
-  bool reserve_dead_letter(const Message& message);
+  Room claim_room(const Message& message, DeadLetterReason reason);
+  bool has_too_many_held() const { return held_deaths_ && held_deaths_->pauses_queue; }
+  // x-expires waits for these.
+  bool has_due_letters() const;
   // Returns false if the message may die now.
   bool hold_death(const Message& message, HeldDeaths::Death death);
   void limit_held_deaths();
-  // Returns false if there is still no space.
-  bool release_death(HeldDeaths::Death death, Effects* effects);
+  // Returns false if there is still no room.
+  bool release_death(HeldDeaths::Death death, bool asks, Effects* effects);
+  // For a deletion: those that only wait for their turn leave at once.
+  void flush_held_deaths(Effects* effects);
   void release_held_deaths(MonotonicMs now, Effects* effects);
 
   // Queues with selectors, groups or retries: message_queue_selection.cc.
@@ -475,7 +483,7 @@ class MessageQueue {
   PagedMessages paged_;
   std::unique_ptr<Deduplication> deduplication_;  // null: duplicates are welcome
   FieldReader* const field_reader_;
-  DeadLetterSpace* const dead_letter_space_;
+  Budget& budget_;
   std::unique_ptr<HeldDeaths> held_deaths_;         // null unless some wait
   std::unique_ptr<ExpendableMessages> expendable_;  // Null without an ExpendableRule.
   // Null while messages are simply taken from the front. It stays until the queue has been empty,
@@ -487,6 +495,7 @@ class MessageQueue {
   bool held_back_ = false;
   bool on_hold_ = false;  // see hold_deliveries()
   bool waiting_awaits_disk_ = false;
+  bool awaits_target_ = false;
   MonotonicMs expires_next_at_ = 0;  // nothing is looked at before that for its sake
   std::uint64_t last_seq_ = 0;
   MonotonicMs last_used_ = 0;

@@ -45,11 +45,9 @@ void recount_page(const Page& page, const Contents& contents, std::string* probl
 }  // namespace
 
 void MessageQueue::discard_now(const Entry& entry, DeadLetterReason reason, Effects* effects) {
-  static constexpr std::array kReasons{DiscardReason::kRejected, DiscardReason::kExpired,
-                                       DiscardReason::kOverflow, DiscardReason::kDeliveryLimit};
   if (!settings_.dead_letter_exchange) {
     ++deaths_[0][static_cast<std::size_t>(reason)];
-    return drop(entry, {kReasons[static_cast<std::size_t>(reason)]}, effects);
+    return drop(entry, {discard_reason_of(reason)}, effects);
   }
   if (!settings_.keeps_dead_letters()) ++balance_.dead_lettered;
   if (!entry.redelivered) return forget(entry, reason, effects);

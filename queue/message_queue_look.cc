@@ -67,6 +67,7 @@ std::vector<Entry> MessageQueue::still_ready(PageNumber number, MessageSeq after
          .delivery_count = loaded.delivery_count,
          .page = number,
          .redelivered = loaded.redelivered || mark_.maybe_delivered_before_start(seq)});
+    page->apply_return(entries.back());
   }
   if (page != nullptr) add_loose_entries(*page, after, &entries);
   hide_retry_times(&entries);

@@ -89,6 +89,7 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
     }
     const std::optional<MonotonicMs> due = schedule_retry(entry, kind, amendment, now);
     if (entry.appended) store_requeued(entry, amendment != nullptr, effects);
+    if (Page* page = amendment == nullptr ? nullptr : paged_.page_of(entry)) page->amended = true;
     put_back(std::move(entry), due);
   }
   if (groups_changed) selection_->regroup(unacked_in_groups());
@@ -115,8 +116,7 @@ std::optional<MonotonicMs> MessageQueue::schedule_retry(Entry& entry, ReturnKind
 
 void MessageQueue::store_requeued(Entry& entry, bool is_amended, Effects* effects) {
   // On a full disk the amendment stays in memory, because a stuck journal would stop all consumers.
-  if (is_amended &&
-      (dead_letter_space_ == nullptr || dead_letter_space_->reserve(memory_of(*entry.message))))
+  if (is_amended && budget_.claim_rewrite(*entry.message, /*frees_file=*/false))
     return paged_.append_again(entry, effects);
   if (settings_.uses_delivery_count()) paged_.store_return(entry, effects);
 }
@@ -157,7 +157,7 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   const bool deduplication_changed = settings.deduplicates != settings_.deduplicates;
   const bool had_retries = has_retries(settings_);
   settings_ = settings;
-  consumers_.set_queue_paused(settings_.paused);
+  limit_held_deaths();
   if (settings_.paused) held_back_ = false;
   apply_deduplication();
   if (deduplication_changed) paged_.start_survey(effects);
@@ -272,9 +272,14 @@ std::uint64_t MessageQueue::too_costly_under(MessageSeq seq) {
 
 void MessageQueue::expire(MonotonicMs now, Effects* effects) {
   PagedMessages::DuePoint limit{now + 1, 0};
+  // Without room, expired messages stay in their places unless a client could get them.
+  const auto may_stay = [&] {
+    return settings_.delays || has_too_many_held() ||
+           (!consumers_.any_ready() && last_used_ != now);
+  };
   if (held_deaths_) [[unlikely]] {
-    // On a full disk, expired messages stay in their places unless a client could get them.
-    if (settings_.delays || (!consumers_.any_ready() && last_used_ != now)) return;
+    if (may_stay()) return;
+    if (held_deaths_->room == Room::kSoon) limit = std::min(paged_.unread_due(), limit);
   } else {
     if (paged_.deadline() <= now) paged_.look_at_due_pages(now, effects);
     // They expire in their order, wherever they are, so that dead letters come in order, too.
@@ -292,6 +297,7 @@ void MessageQueue::expire(MonotonicMs now, Effects* effects) {
     } else {
       expire_in_page(due->seq, effects);
     }
+    if (held_deaths_ && may_stay()) return;
   }
 }
 
@@ -302,7 +308,7 @@ std::optional<MonotonicMs> MessageQueue::soonest_deadline() const {
   if (dead_.retry_at() != kNever) next = std::min(next.value_or(kNever), dead_.retry_at());
   if (selection_ && selection_->next_wait_end() != kNever)
     next = std::min(next.value_or(kNever), selection_->next_wait_end());
-  if (settings_.expires_ms && consumers_.empty()) {
+  if (settings_.expires_ms && consumers_.empty() && !has_due_letters()) {
     const MonotonicMs unused_at = last_used_ + *settings_.expires_ms;
     next = next ? std::min(*next, unused_at) : unused_at;
   }
@@ -314,7 +320,7 @@ void MessageQueue::on_timer(MonotonicMs now, Effects* effects) {
   expire(now, effects);
   if (selection_) selection_->end_waits(now);
   dead_.retry(now, effects);
-  if (!settings_.expires_ms || !consumers_.empty()) return;
+  if (!settings_.expires_ms || !consumers_.empty() || has_due_letters()) return;
   if (last_used_ + *settings_.expires_ms > now) return;
   Effect effect;
   effect.kind = Effect::Kind::kExpired;

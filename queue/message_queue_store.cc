@@ -54,7 +54,8 @@ std::uint64_t MessageQueue::page_out(std::uint64_t bytes, const PageSizes& sizes
   const std::uint64_t taken = selection_
                                   ? selection_->page_out(bytes, sizes, unacked_in_groups(), effects)
                                   : paged_.page_out(bytes, sizes, last_unacked, effects);
-  unpageable_bytes_ = taken < bytes ? bytes_in_memory() : 0;
+  paged_.prune_deadlines();
+  unpageable_bytes_ = taken < bytes && sizes.may_write ? bytes_in_memory() : 0;
   return taken;
 }
 
@@ -105,7 +106,8 @@ void MessageQueue::leave_journal(std::uint32_t up_to, bool rewrite, Effects* eff
   };
   paged_.write_failed_again(effects);
   const auto append = [&](Entry& entry) {
-    if (needs(entry)) paged_.append_again(entry, effects);
+    if (needs(entry) && budget_.claim_rewrite(*entry.message, /*frees_file=*/true))
+      paged_.append_again(entry, effects);
   };
   if (rewrite) return for_each_in_memory(append);
   dead_.for_each(append);

@@ -59,7 +59,7 @@ void MessageQueue::visit_transient(PageReader& reader,
 
   const auto pass = [&](Entry entry) {
     if (const auto dead = dead_.by_seq().find(entry.seq.value); dead != dead_.by_seq().end()) {
-      KeptDeadLetters::Letter letter = dead->second;
+      KeptDeadLetters::Letter letter{dead->second.entry, dead->second.reason};
       letter.note_death();
       return visit(letter.entry);
     }

@@ -4,6 +4,8 @@
 #include <bit>
 #include <iterator>
 
+#include "queue/selection/retry_waits.h"
+
 namespace leveret::queue {
 
 void PageLocation::add_shared(std::uint32_t in_segment, std::uint64_t record_bytes) {
@@ -120,6 +122,25 @@ SeqSet SeqSet::common(const SeqSet& other) const {
     }
   });
   return both;
+}
+
+PageReturn& Page::note_return(const Entry& entry) {
+  PageReturn& noted = returns[entry.seq.value];
+  noted.delivery_count = entry.delivery_count;
+  const std::optional<MonotonicMs> due = read_retry_time(entry);
+  noted.retry_after_ms = due ? *due - entry.published_at : -1;
+  return noted;
+}
+
+void Page::apply_return(Entry& entry) const {
+  if (returns.empty()) return;
+  const auto at = returns.find(entry.seq.value);
+  if (at == returns.end()) return;
+  const PageReturn& noted = at->second;
+  entry.redelivered = true;
+  entry.delivery_count = std::max(entry.delivery_count, noted.delivery_count);
+  entry.message = without_retry_time(entry.message);
+  if (noted.retry_after_ms >= 0) write_retry_time(entry, entry.published_at + noted.retry_after_ms);
 }
 
 void Page::measure(const std::vector<Entry>& entries) {

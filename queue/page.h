@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include <boost/unordered/unordered_flat_map.hpp>
+
 #include "queue/entry.h"
 
 namespace leveret::queue {
@@ -13,12 +15,22 @@ namespace leveret::queue {
 // Names a page within its queue; 0: none.
 using PageNumber = std::uint32_t;
 
+// How badly memory is needed when a queue pages out.
+enum class Pressure : std::uint8_t {
+  kNormal,
+  kHigh,      // Pages that were read ahead are dropped.
+  kStarving,  // Consumers wait for memory. Partly consumed pages are cut into small ones.
+};
+
 // How large pages become; tests make them small.
 struct PageSizes {
   // A page is read and written in one go.
   std::uint64_t page_bytes = 1024 * 1024;
   // Of each level so much stays in memory, so that a consumer finds the first messages at hand.
   std::uint64_t keep_bytes = 256 * 1024;
+  Pressure pressure = Pressure::kNormal;
+  // False: the disk has no room, so only messages that are in pages already can leave memory.
+  bool may_write = true;
 };
 
 // The records of one segment file whose images a page refers to.
@@ -123,6 +135,13 @@ class SeqSet {
 // Seqs between the first and the last message of a page: its sets have a bit for each.
 inline constexpr std::uint64_t kPageSeqsMax = 1 << 18;
 
+// How a message differs from its record in a page, after a consumer has returned it.
+struct PageReturn {
+  std::int64_t retry_after_ms = -1;  // from the time of the publish; -1: it does not wait
+  std::uint32_t delivery_count = 0;
+  bool is_durable = false;  // The journal has had this return, so a saved state must have it too.
+};
+
 // A run of a queue's messages that is, or is about to be, on the disk beside the journal.
 //
 // Its messages are in memory too while it is resident (they were copied out because the journal
@@ -155,12 +174,22 @@ struct Page {
   bool unmeasured = false;      // Its bytes are unknown until it is read.
   bool values_unknown = false;  // So are the deduplication values of its messages.
   bool survey_only = false;     // It is loading only to learn these, and stays on the disk.
+  bool amended = false;         // A message in memory differs in more than `returns` says.
   PageLocation location;        // if stored
+  // By seq. It may include messages that are no longer alive.
+  boost::unordered_flat_map<std::uint64_t, PageReturn> returns;
   // What is to be written; null once stored.
   std::shared_ptr<const std::vector<Entry>> run;
 
   // Sets the count and the byte totals. `entries`: all of its messages that are alive.
   void measure(const std::vector<Entry>& entries);
+  PageReturn& note_return(const Entry& entry);
+  // For an entry that was read from the disk.
+  void apply_return(Entry& entry) const;
+  // What the page takes while it is read, roughly. REQUIRES: it is stored.
+  std::uint64_t memory_to_read() const {
+    return location.total_bytes() + count * kMessageOverhead / 2;
+  }
   void forget_bytes() {
     body_bytes = 0;
     unmeasured = true;

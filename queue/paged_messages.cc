@@ -66,12 +66,46 @@ std::uint64_t PagedMessages::page_out(std::uint64_t bytes, const PageSizes& size
                                       const LastUnacked& last_unacked, Effects* effects) {
   std::uint64_t left = bytes;
   const PageSizes of_level{sizes.page_bytes, keep_bytes_per_level(sizes.keep_bytes)};
+  constexpr std::uint64_t kStarvingPageBytes = 8192;
+  PageSizes of_front = of_level;
+  if (sizes.pressure == Pressure::kStarving) of_front.page_bytes = kStarvingPageBytes;
   for (std::size_t level = 0; level < ready_.levels() && left > 0; ++level) {
-    left -= page_out_newest(level, left, of_level, effects);
-    if (left > 0 && may_have_excess_before_pages(level, of_level))
-      page_out_returned(level, of_level, last_unacked, &left, effects);
+    if (sizes.may_write) left -= page_out_newest(level, left, of_level, effects);
+    if (!sizes.may_write || sizes.pressure != Pressure::kNormal)
+      unload_in_order(level, sizes.keep_bytes > 0, last_unacked, &left);
+    if (left > 0 && sizes.may_write && may_have_excess_before_pages(level, of_front))
+      page_out_returned(level, of_front, last_unacked, &left, effects);
   }
   return bytes - left;
+}
+
+void PagedMessages::unload_in_order(std::size_t level, bool keeps_first,
+                                    const LastUnacked& last_unacked, std::uint64_t* bytes) {
+  std::optional<MessageSeq> last_kept;
+  while (*bytes > 0 && !pages_.empty()) {
+    const Entry* last = ready_.last_to_unload(level);
+    Page* page = last == nullptr ? nullptr : page_of(*last);
+    if (page == nullptr || !page->stored || page->amended) return;
+    // An unacked message that comes back must not find later ones before it.
+    if (!last_kept)
+      last_kept =
+          std::max(last_unacked(level),
+                   keeps_first ? ready_.first_from(level, MessageSeq(0))->seq : MessageSeq(0));
+    SeqSet alive = page->alive.trimmed();
+    if (alive.first() <= last_kept->value || !ready_.unload(*page, alive.first(), alive.last()))
+      return;
+    *bytes -= std::min(*bytes, page->body_bytes + page->header_bytes);
+    note_unloaded(*page, std::move(alive));
+  }
+}
+
+void PagedMessages::note_unloaded(Page& page, SeqSet alive) {
+  page.appended = alive.common(page.appended);
+  page.alive = std::move(alive);
+  page.resident = page.fetched = false;
+  paged_ += page.count;
+  paged_bytes_ += page.body_bytes;
+  pages_deadline_ = std::min(pages_deadline_, page_deadline(page));
 }
 
 std::uint64_t PagedMessages::keep_bytes_per_level(std::uint64_t bytes) const {
@@ -196,7 +230,7 @@ void PagedMessages::read(Page& page, Effects* effects) {
   effect.page = page.number;
 }
 
-void PagedMessages::read_ahead(Effects* effects) {
+void PagedMessages::read_ahead(Effects* effects, bool is_awaited) {
   if (paged_ == 0) return;
   for (std::size_t level = ready_.levels(); level-- > 0;) {
     const PageNumber number = ready_.first_page(level);
@@ -209,8 +243,8 @@ void PagedMessages::read_ahead(Effects* effects) {
     const std::uint64_t bytes =
         page.unmeasured ? page.location.total_bytes() : page.body_bytes + page.header_bytes;
     const bool large = bytes > kLargePage * page_sizes_.page_bytes;
-    const std::uint64_t wanted = large || (thrifty_ != nullptr && *thrifty_) ? 1 : 2 * page.count;
-    if (before < wanted) read_first_page(level, effects);
+    if (before >= (large ? 1 : 2 * page.count) || (page.loading && !page.survey_only)) return;
+    if ((is_awaited && before == 0) || may_read_ahead(page)) read_first_page(level, effects);
     return;
   }
 }
@@ -292,6 +326,7 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
     entry.page = number;
     entry.redelivered = message.redelivered || mark_.maybe_delivered_before_start(entry.seq.value);
     entry.appended = page.appended.contains(entry.seq.value);
+    page.apply_return(entry);
   }
   if (deduplication != nullptr) {
     page.alive.for_each([&](std::uint64_t seq) {

@@ -10,6 +10,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "queue/counted_allocator.h"
 #include "queue/deadlines.h"
 #include "queue/deduplication.h"
 #include "queue/delivery_mark.h"
@@ -75,7 +76,7 @@ class PagedMessages {
         mark_(mark),
         page_sizes_(options.page_sizes),
         journal_file_(options.journal_file),
-        thrifty_(options.thrifty),
+        budget_(*options.budget),
         reader_(options.page_reader) {}
 
   // Of the ready messages that are in pages only.
@@ -105,7 +106,12 @@ class PagedMessages {
   bool page_failed(PageNumber number, Effects* effects);
   void leave_failed(Entry& entry, Effects* effects);
   // Has the next page read if what is in memory before it runs low.
-  void read_ahead(Effects* effects);
+  // `is_awaited`: a client waits for the first message, so its page is read even if memory is
+  // short.
+  void read_ahead(Effects* effects, bool is_awaited = false);
+  bool may_read_ahead(const Page& page) const {
+    return !page.stored || budget_.may_read_ahead(page.memory_to_read());
+  }
   // True: its messages are in memory. REQUIRES: the level has a page.
   bool read_first_page(std::size_t level, Effects* effects);
   enum class Loaded : std::uint8_t { kInVain, kForExpiry, kForSurvey, kIntoMemory };
@@ -145,7 +151,8 @@ class PagedMessages {
   // The entry now differs from its copy in its page.
   void note_changed(const Entry& entry);
   // Fetched pages that the disk still has as they are in memory.
-  std::vector<const Page*> unchanged_pages(std::size_t level) const;
+  // `or_restorable`: also all others whose messages a read would bring back as they are.
+  std::vector<const Page*> unchanged_pages(std::size_t level, bool or_restorable = false) const;
   // Undoes fetch() if it can. Returns the bytes that it has freed. REQUIRES: an unchanged page.
   std::uint64_t unload(PageNumber number);
   // Writes messages that are not loose to pages at the end of the level. Returns their bytes.
@@ -213,6 +220,11 @@ class PagedMessages {
   std::uint64_t keep_bytes_per_level(std::uint64_t bytes) const;
   // False if the queue has too little in memory for page_out_returned() to find anything.
   bool may_have_excess_before_pages(std::size_t level, const PageSizes& sizes) const;
+  // Drops the copies of stored pages from a level that is read in order. Writes nothing.
+  void unload_in_order(std::size_t level, bool keeps_first, const LastUnacked& last_unacked,
+                       std::uint64_t* bytes);
+  // For a page that has just been listed again.
+  void note_unloaded(Page& page, SeqSet alive);
   // What came back from consumers.
   void page_out_returned(std::size_t level, const PageSizes& sizes, const LastUnacked& last_unacked,
                          std::uint64_t* bytes, Effects* effects);
@@ -220,11 +232,13 @@ class PagedMessages {
   PageNumber move_to_page(std::size_t level, std::vector<Entry> taken, std::uint64_t* bytes,
                           Effects* effects);
   // Recovery: what was in memory between two pages, up to `end`, from entries[*at] on.
-  void restore_between(std::size_t level, std::vector<Entry>& entries, std::size_t* at,
+  // Returns true if it has added loose entries.
+  bool restore_between(std::size_t level, std::vector<Entry>& entries, std::size_t* at,
                        std::uint64_t end, Effects* effects);
 
   void continue_survey(Effects* effects);
 
+  Effect& add_rewrite(const Entry& entry, Effects* effects) const;
   static void write(Page& page, Effects* effects);
   static void read(Page& page, Effects* effects);
   void load(Page& page, std::vector<Entry> entries);
@@ -244,7 +258,7 @@ class PagedMessages {
   const DeliveryMark& mark_;
   const PageSizes page_sizes_;
   const std::uint32_t* journal_file_;
-  const bool* thrifty_;
+  Budget& budget_;
   PageReader* const reader_;
   boost::unordered_flat_map<PageNumber, std::unique_ptr<Page>> pages_;
   PageNumber last_page_ = 0;
@@ -258,7 +272,9 @@ class PagedMessages {
 
   // Messages of pages that are not resident, by seq: those that are due next, so that a page is not
   // read again for each. Some may have gone with their page.
-  boost::unordered_flat_map<std::uint64_t, Entry> soon_;
+  boost::unordered_flat_map<std::uint64_t, Entry, std::hash<std::uint64_t>, std::equal_to<>,
+                            CountedAllocator<std::pair<const std::uint64_t, Entry>>>
+      soon_;
   DuePoint unread_due_;
   PageNumber due_page_ = 0;  // where that is; 0: there is none
   bool reading_due_page_ = false;

@@ -110,15 +110,17 @@ void PagedMessages::keep_soon(Page& page, std::vector<Entry> entries, MonotonicM
   std::sort(entries.begin(), entries.end(), [](const Entry& a, const Entry& b) {
     return a.expires_at != b.expires_at ? a.expires_at < b.expires_at : a.seq < b.seq;
   });
+  const bool has_memory = may_read_ahead(page);
   const std::uint64_t share =
-      thrifty_ != nullptr && *thrifty_
+      !has_memory
           ? kSoonOfPageMin
           : std::clamp<std::uint64_t>(kSoonBytes / pages_.size(), kSoonOfPageMin, kSoonOfPageMax);
   std::size_t due = 0;
   std::uint64_t bytes = 0;
   page.unread_due = kNever;
   for (Entry& entry : entries) {
-    if (entry.expires_at > now && (bytes >= share || entry.expires_at == kNever)) {
+    const bool exceeds_share = bytes + (has_memory ? 0 : entry.message->footprint()) >= share;
+    if (entry.expires_at > now && (exceeds_share || entry.expires_at == kNever)) {
       page.unread_due = entry.expires_at;
       break;
     }
@@ -137,11 +139,13 @@ std::optional<Entry> PagedMessages::take_soon(std::uint64_t seq) {
   if (at == soon_.end()) return std::nullopt;
   Entry entry = std::move(at->second);
   soon_.erase(at);
+  if (soon_.empty()) soon_.rehash(0);
   return entry;
 }
 
 void PagedMessages::forget_soon() {
   soon_.clear();
+  soon_.rehash(0);
   for (const auto& [number, page] : pages_) page->unread_due.reset();
 }
 

@@ -21,26 +21,36 @@ void PagedMessages::append_again(Entry& entry, Effects* effects) {
   settle_in_page(entry, effects);
   entry.page = 0;
   entry.journal_file = journal_file();
+  Effect& effect = add_rewrite(entry, effects);
+  effect.journal_file = entry.journal_file;
+  effect.left_file = left;
+}
+
+Effect& PagedMessages::add_rewrite(const Entry& entry, Effects* effects) const {
   Effect& effect = effects->emplace_back();
   effect.kind = Effect::Kind::kAppend;
   effect.rewritten = true;
   effect.redelivered = mark_.maybe_delivered(entry.seq.value);
   effect.seq = entry.seq;
   effect.delivery_count = entry.delivery_count;
-  effect.journal_file = entry.journal_file;
-  effect.left_file = left;
   effect.published_at = entry.published_at;
   effect.message = entry.message;
+  return effect;
 }
 
 void PagedMessages::store_return(Entry& entry, Effects* effects) {
-  // A page can outlast the journal file that would have the small record. A message in the journal
-  // cannot, because it takes its current count along when it leaves its file.
-  const std::uint32_t file = entry.page == 0 ? entry.journal_file : 0;
-  append_again(entry, effects);
-  if (file == 0) return;
-  effects->back().return_only = true;
-  effects->back().journal_file = entry.journal_file = file;
+  // The last of the disk is for acknowledgements, so the count then stays in memory.
+  if (!budget_.may_store_return()) return;
+  if (Page* page = page_of(entry)) {
+    if (!budget_.may_store_return_in_page()) {
+      if (budget_.claim_rewrite(*entry.message, /*frees_file=*/false)) append_again(entry, effects);
+      return;
+    }
+    // A page can outlast the journal file that has the record. A message in the journal cannot,
+    // because it takes its current count along when it leaves its file.
+    page->note_return(entry).is_durable = true;
+  }
+  add_rewrite(entry, effects).return_only = true;
 }
 
 void PagedMessages::copy_to_pages(std::size_t level, const std::vector<Entry*>& entries,
@@ -76,19 +86,29 @@ void PagedMessages::write_failed_again(Effects* effects) {
 }
 
 // Pages in memory, as if they could not be written.
-void PagedMessages::restore_between(std::size_t level, std::vector<Entry>& entries, std::size_t* at,
+bool PagedMessages::restore_between(std::size_t level, std::vector<Entry>& entries, std::size_t* at,
                                     std::uint64_t end, Effects* effects) {
+  bool has_loose = false;
   while (*at < entries.size() && entries[*at].seq.value < end) {
     const std::uint64_t too_far = std::min(end, entries[*at].seq.value + kPageSeqsMax);
     auto run = std::make_shared<std::vector<Entry>>();
     for (; *at < entries.size() && entries[*at].seq.value < too_far; ++*at) {
-      run->push_back(std::move(entries[*at]));
-      if (run->back().page != 0) append_again(run->back(), effects);
+      Entry& entry = entries[*at];
+      if (entry.page != 0 && !budget_.claim_rewrite(*entry.message, /*frees_file=*/false)) {
+        add_deadline(entry);
+        ready_.put_back(std::move(entry));
+        has_loose = true;
+        continue;
+      }
+      if (entry.page != 0) append_again(entry, effects);
+      run->push_back(std::move(entry));
     }
+    if (run->empty()) continue;
     Page& between = add_page(level, std::move(run), false);
     between.failed = true;
     ready_.append_page(between);
   }
+  return has_loose;
 }
 
 bool PagedMessages::restore(RestoredQueue restored,
@@ -101,7 +121,7 @@ bool PagedMessages::restore(RestoredQueue restored,
     page.level = std::min(page.level, ready_.levels() - 1);
     if (page.resident) {
       if (page.count == 0) continue;
-      pages_.emplace(page.number, std::make_unique<Page>(std::move(page)));
+      pages_.emplace(last_page_, std::make_unique<Page>(std::move(page)));
     } else {
       pages[page.level].push_back(std::move(page));
     }
@@ -130,7 +150,7 @@ bool PagedMessages::restore(RestoredQueue restored,
       if (ready_.first_page(level) == 0) {
         push_until(page.alive.first());
       } else {
-        restore_between(level, entries[level], &at, page.alive.first(), effects);
+        has_loose |= restore_between(level, entries[level], &at, page.alive.first(), effects);
       }
       for (; at < entries[level].size() && entries[level][at].seq.value < page.alive.last(); ++at) {
         add_deadline(entries[level][at]);

@@ -70,13 +70,18 @@ void PagedMessages::fetch_to_merge(PageNumber number, Effects* effects) {
 }
 
 void PagedMessages::note_changed(const Entry& entry) {
-  if (Page* page = page_of(entry)) page->unchanged = false;
+  Page* page = page_of(entry);
+  if (page == nullptr) return;
+  page->unchanged = false;
+  if (entry.redelivered) page->note_return(entry);
 }
 
-std::vector<const Page*> PagedMessages::unchanged_pages(std::size_t level) const {
+std::vector<const Page*> PagedMessages::unchanged_pages(std::size_t level,
+                                                        bool or_restorable) const {
   std::vector<const Page*> found;
   for (const auto& [number, page] : pages_) {
-    if (page->level == level && page->resident && page->stored && page->unchanged)
+    if (page->level == level && page->resident && page->stored &&
+        (page->unchanged || (or_restorable && !page->amended)))
       found.push_back(page.get());
   }
   return found;
@@ -101,12 +106,7 @@ std::uint64_t PagedMessages::unload(PageNumber number) {
   if (count != page.count) return 0;
   ready_.take_loose(page.level, alive.first(), alive.last());
   ready_.insert_page_at(page.level, index_reaching(page.level, alive.first()), number);
-  page.appended = alive.common(page.appended);
-  page.alive = std::move(alive);
-  page.resident = page.fetched = false;
-  paged_ += page.count;
-  paged_bytes_ += page.body_bytes;
-  pages_deadline_ = std::min(pages_deadline_, page_deadline(page));
+  note_unloaded(page, std::move(alive));
   return bytes;
 }
 

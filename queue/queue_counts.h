@@ -19,6 +19,8 @@ struct QueueCounts {
   bool awaits_disk = false;          // see held_deaths.h
   bool waiting_awaits_disk = false;  // the waiting messages cannot move, because the disk is full
   std::uint64_t waiting_bytes = 0;
+  bool is_forwarding = false;  // Dead letters only wait for their turn to be written.
+  bool has_cycle = false;      // A cycle holds back kept dead letters. The queue's owner sets this.
 };
 
 // Messages that have died, by what became of them (dropped, passed on, kept until they are passed

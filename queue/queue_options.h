@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "config/model/arguments.h"
+#include "queue/budget.h"
 #include "queue/held_deaths.h"
 #include "queue/page.h"
 
@@ -20,13 +21,9 @@ struct QueueOptions {
   // its owner. Null: 0.
   const std::uint32_t* journal_file = nullptr;
   PageSizes page_sizes = {};
-  // Kept up to date by its owner: no more is read ahead of consumers than they need next. Null:
-  // false.
-  const bool* thrifty = nullptr;
   // Must outlive the queue. It may be null if the queue will have neither selectors nor groups.
   FieldReader* field_reader = nullptr;
-  // Must outlive the queue. Null: there is always space.
-  DeadLetterSpace* dead_letter_space = nullptr;
+  Budget* budget = &Budget::unlimited();  // Must outlive the queue.
   // Must outlive the queue. If it is null, deduplication knows a page only after page_loaded().
   PageReader* page_reader = nullptr;
 };

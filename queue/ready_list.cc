@@ -280,6 +280,38 @@ void ReadyList::insert_first_page(std::size_t level, PageNumber page) {
   insert_page_at(level, 0, page);
 }
 
+const Entry* ReadyList::last_to_unload(std::size_t level) const {
+  const Level& in = levels_[level];
+  for (std::size_t i = in.head.size(); i-- > 0;) {
+    if (in.head[i].message && (in.head[i].page != 0 || !in.pages.empty())) return &in.head[i];
+  }
+  if (!in.pages.empty()) return in.returned.empty() ? nullptr : &in.returned.back();
+  const Entry* last = nullptr;
+  for (const Entry& entry : in.returned) {
+    if (entry.page != 0) last = &entry;
+  }
+  return last;
+}
+
+bool ReadyList::unload(const Page& page, std::uint64_t first, std::uint64_t last) {
+  std::vector<Entry> between;
+  copy_between(page.level, MessageSeq(first - 1), MessageSeq(last + 1), page.count + 1, &between);
+  const auto is_of_page = [&page](const Entry& entry) { return entry.page == page.number; };
+  if (between.size() != page.count || !std::ranges::all_of(between, is_of_page)) return false;
+  Level& level = levels_[page.level];
+  Ring<Entry> head = std::exchange(level.head, {});
+  // There are later entries only if no page is listed, and then the tail is empty.
+  const auto keep_others = [&](Entry& entry) {
+    if (!entry.message || is_of_page(entry)) return;
+    Ring<Entry>& ring = entry.seq.value < first ? level.head : level.tail;
+    ring.push_back(std::move(entry));
+  };
+  for (Entry& entry : take_loose(page.level, first, UINT64_MAX)) keep_others(entry);
+  for (std::size_t i = 0; i < head.size(); ++i) keep_others(head[i]);
+  insert_first_page(page.level, page.number);
+  return true;
+}
+
 void ReadyList::append_page(const Page& page) {
   levels_[page.level].pages.push_back(page.number);
   count_page(page);

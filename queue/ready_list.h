@@ -100,6 +100,11 @@ class ReadyList {
   // insert_first_page() says where they are.
   std::vector<Entry> take_returned(std::size_t level, std::uint64_t bytes, MessageSeq last_kept);
   void insert_first_page(std::size_t level, PageNumber page);
+  // The last entry before the pages. Without pages: the last one that has a copy in a page.
+  const Entry* last_to_unload(std::size_t level) const;
+  // Lists the resident page of that entry in place of its messages, which reach from `first` to
+  // `last`. False: some of them are not ready, or others lie between them.
+  bool unload(const Page& page, std::uint64_t first, std::uint64_t last);
   // A page behind all others, its messages not counted yet (recovery).
   void append_page(const Page& page);
   // Adds the messages of a listed page to the totals.

@@ -148,10 +148,10 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   alarms_ = std::make_unique<Alarms>(control_loop(), settings.limits, store_->disk(),
                                      std::bind_front(&Broker::publish_alarm, this),
                                      std::bind_front(&Broker::low_disks, this));
-  alarms_->on_disk_check(
-      [this, &budget = control_loop().add_part<DiscardBudget>()](std::int64_t headroom) {
-        budget.note_disk(headroom, store_->store().journal_file_bytes());
-      });
+  control_loop().add_part<DiscardBudget>();
+  alarms_->on_disk_check([&store = store_->store()](std::uint64_t free, std::uint64_t limit) {
+    store.budget().note_free(free, limit);
+  });
 }
 
 Broker::~Broker() = default;
@@ -160,6 +160,10 @@ config::StoredDefinitions Broker::load_database() {
   config::MetadataOptions options;
   options.directory = configuration_.settings.data_dir;
   options.files = replication_.database;
+  options.borrow_space = [&reserve = store_->store().journal().reserve()](const auto& write) {
+    constexpr std::uint64_t kSmallChangeBytes = std::uint64_t{32} * 1024;
+    reserve.lend(queue::store::Reserve::For::kDefinitions, kSmallChangeBytes, write);
+  };
   database_ = std::make_unique<config::MetadataDatabase>(options);
   for (const std::string& notice : database_->notices()) {
     const bool harmless = notice.starts_with(config::kMigrationNotice);

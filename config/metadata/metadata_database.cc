@@ -1,11 +1,13 @@
 #include "config/metadata/metadata_database.h"
 
 #include <algorithm>
+#include <exception>
 #include <filesystem>
 #include <sqlite3.h>
 #include <utility>
 
 #include "config/metadata/metadata_recovery.h"
+#include "config/metadata/non_durable_rows.h"
 #include "protocol/base/thread.h"
 
 namespace leveret::config {
@@ -30,13 +32,22 @@ std::unique_ptr<MetadataFile> open_copy(const MetadataOptions& options, const ch
   }
 }
 
+// A deletion, a policy, or new limits or the end of a pause for an existing queue.
+bool may_free_space(const std::vector<Change>& changes, const Meta& meta) {
+  return std::ranges::any_of(changes, [&meta](const Change& change) {
+    return change.remove || change.kind == Kind::kPolicy || change.kind == Kind::kOperatorPolicy ||
+           (change.kind == Kind::kQueue && store_id_in(change) < meta.next_store_id);
+  });
+}
+
 void move_changes(std::vector<Change>& from, std::vector<Change>* to) {
   to->insert(to->end(), std::make_move_iterator(from.begin()), std::make_move_iterator(from.end()));
 }
 
 }  // namespace
 
-MetadataDatabase::MetadataDatabase(const MetadataOptions& options) : directory_(options.directory) {
+MetadataDatabase::MetadataDatabase(const MetadataOptions& options)
+    : directory_(options.directory), borrow_space_(options.borrow_space) {
   Recovered recovered = recover_copies(options.directory, options.migrations, *options.files);
   notices_ = std::move(recovered.notices);
   next_store_id_ = static_cast<std::uint64_t>(recovered.meta.next_store_id);
@@ -49,11 +60,34 @@ MetadataDatabase::~MetadataDatabase() {
   stop();
 }
 
+void MetadataDatabase::apply(MetadataFile& file, const std::vector<Change>& changes,
+                             std::int64_t generation, bool may_borrow) {
+  std::exception_ptr failure;
+  const auto write = [&] {
+    try {
+      file.apply(changes, generation);
+      failure = nullptr;
+      return true;
+    } catch (const sqlite::Error& error) {
+      failure = std::current_exception();
+      return error.code() != SQLITE_FULL;
+    }
+  };
+  if (!write() && may_borrow && borrow_space_) {
+    borrow_space_([&] {
+      // After a checkpoint the log's space is used again, so many deletions need no more than one.
+      file.try_checkpoint();
+      return write();
+    });
+  }
+  if (failure) std::rethrow_exception(failure);
+}
+
 void MetadataDatabase::commit(const std::vector<Change>& changes) {
   if (changes.empty()) return;
   try {
-    primary_->apply(changes, primary_->meta().generation + 1);
-    mirror_->apply(changes, primary_->meta().generation);
+    apply(*primary_, changes, primary_->meta().generation + 1, /*may_borrow=*/true);
+    apply(*mirror_, changes, primary_->meta().generation, /*may_borrow=*/true);
   } catch (const sqlite::Error& error) {
     throw DatabaseError("definitions cannot be stored in " + directory_ + ": " + error.what());
   }
@@ -130,8 +164,10 @@ void MetadataDatabase::store_together(std::span<Item> items) {
   std::vector<Change> changes;
   for (Item& item : items) move_changes(item.changes, &changes);
   if (!refusal_ && !changes.empty()) {
-    refusal_ =
-        attempt(kPrimaryFile, [&] { primary_->apply(changes, primary_->meta().generation + 1); });
+    refusal_ = attempt(kPrimaryFile, [&] {
+      const Meta& meta = primary_->meta();
+      apply(*primary_, changes, meta.generation + 1, may_free_space(changes, meta));
+    });
   }
   const auto report = [items, result = refusal_] {
     for (const Item& item : items) item.done(result);
@@ -151,7 +187,8 @@ void MetadataDatabase::store_together(std::span<Item> items) {
 void MetadataDatabase::write_mirror() {
   if (failed_) return;
   const auto error = attempt(kMirrorFile, [this] {
-    mirror_->apply(unmirrored_, primary_->meta().generation);
+    // A start would have to write a mirror that is behind from its beginning.
+    apply(*mirror_, unmirrored_, primary_->meta().generation, /*may_borrow=*/true);
     unmirrored_.clear();
     mirror_->tidy();
   });

@@ -25,6 +25,10 @@ struct MetadataOptions {
   // Size of a copy at which it counts as full, in pages of 4 KiB; 0: when the disk is.
   std::uint32_t pages_max = 0;
   DatabaseFiles* files = &DatabaseFiles::direct();
+  // Makes room on a full disk, and calls write() until that returns true or there is no more room.
+  // It is used for changes that may free space. Called on the thread that writes. May be null.
+  using Borrow = std::function<void(const std::function<bool()>& write)>;
+  Borrow borrow_space = nullptr;
 };
 
 // The definitions on disk: two copies, definitions.db and definitions.mirror.db, of which the
@@ -85,6 +89,9 @@ class MetadataDatabase {
   // One transaction. REQUIRES: no item is a resume().
   void store_together(std::span<Item> items);
   void write_mirror();
+  // As MetadataFile::apply().
+  void apply(MetadataFile& file, const std::vector<Change>& changes, std::int64_t generation,
+             bool may_borrow);
   // Runs work(), which may throw sqlite::Error; returns the error's text. Every error but a lack of
   // room or memory is the end of the database.
   template <typename Work>
@@ -96,6 +103,7 @@ class MetadataDatabase {
 
   // Owner's thread before start(), writer thread after it.
   const std::string directory_;
+  const MetadataOptions::Borrow borrow_space_;
   std::unique_ptr<MetadataFile> primary_, mirror_;
   std::vector<Change> unmirrored_;
   Clock::time_point unmirrored_since_;  // or when to try again

@@ -121,6 +121,16 @@ RowSource MetadataFile::rows() {
   return rows_in(database_, path_);
 }
 
+bool MetadataFile::try_checkpoint() {
+  try {
+    database_.checkpoint();
+    return true;
+  } catch (const sqlite::Error& error) {
+    if (error.code() != SQLITE_FULL) throw;
+    return false;
+  }
+}
+
 void MetadataFile::tidy() {
   if (database_.log_pages() > kLogPagesMax) database_.checkpoint();
 }

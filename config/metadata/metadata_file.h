@@ -36,6 +36,8 @@ class MetadataFile {
   void apply(std::span<const Change> changes, std::int64_t generation);
   // Moves the log into the file if it has grown large.
   void tidy();
+  // Empties the log whatever its size. Returns false if the disk is too full for that.
+  bool try_checkpoint();
 
   const Meta& meta() const { return meta_; }
   // Valid as long as this object. It throws DatabaseError.

@@ -19,9 +19,9 @@ Eviction::Eviction(ReadyList& ready, PagedMessages& paged, std::size_t level, st
   std::ranges::sort(pins_, {}, &Pin::seq);
 }
 
-std::uint64_t Eviction::unload_pages(std::uint64_t bytes) {
+std::uint64_t Eviction::unload_pages(std::uint64_t bytes, bool or_restorable) {
   std::uint64_t freed = 0;
-  for (const Page* page : paged_.unchanged_pages(level_)) {
+  for (const Page* page : paged_.unchanged_pages(level_, or_restorable)) {
     if (freed >= bytes) break;
     const auto pin = std::ranges::lower_bound(pins_, page->alive.first(), {}, &Pin::seq);
     if (pin == pins_.end() || pin->seq > page->alive.last()) freed += paged_.unload(page->number);
@@ -30,6 +30,7 @@ std::uint64_t Eviction::unload_pages(std::uint64_t bytes) {
 }
 
 std::uint64_t Eviction::page_out(std::uint64_t bytes, const PageSizes& sizes, Effects* effects) {
+  if (!sizes.may_write) return unload_pages(bytes, /*or_restorable=*/true);
   std::uint64_t freed = unload_pages();
   if (freed < bytes) freed += paged_.page_out_newest(level_, bytes - freed, sizes, effects);
   if (freed >= bytes) return freed;

@@ -25,7 +25,7 @@ class Eviction {
 
   // Drops the copies in memory of pages that a scan has read and not changed. This writes nothing.
   // Stops when it has freed `bytes`. Returns the bytes that it has freed.
-  std::uint64_t unload_pages(std::uint64_t bytes = UINT64_MAX);
+  std::uint64_t unload_pages(std::uint64_t bytes = UINT64_MAX, bool or_restorable = false);
   // Frees about `bytes`, the cheapest way first. Returns the bytes that it has freed.
   std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes, Effects* effects);
 

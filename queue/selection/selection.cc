@@ -372,7 +372,8 @@ bool Selection::fetch(std::size_t level, PageNumber page, Effects* effects) {
   const bool is_in_order = std::ranges::any_of(
       involved_, [&](const Searcher& searcher) { return searcher.scan->cursor(level) < last; });
   const Page* following = is_in_order ? parts_.paged.page_reaching(level, last + 1) : nullptr;
-  if (following != nullptr && following->stored) parts_.paged.fetch(following->number, effects);
+  if (following != nullptr && following->stored && parts_.paged.may_read_ahead(*following))
+    parts_.paged.fetch(following->number, effects);
   // A scan of a long backlog must not push the messages of other queues out of memory.
   constexpr std::uint32_t kFetchesPerUnload = 4;
   if (++fetches_ % kFetchesPerUnload != 0) return false;
@@ -553,6 +554,8 @@ std::uint64_t Selection::page_out(std::uint64_t bytes, const PageSizes& sizes,
   for (std::size_t level = 0; level < parts_.ready.levels() && freed < bytes; ++level) {
     if (parts_.ready.size(level) == 0) continue;
     std::vector<Pin> kept = pins(level, kScanKeepsTimes * sizes.keep_bytes);
+    // No client can take anything from this queue at the moment.
+    if (sizes.pressure == Pressure::kStarving && sizes.keep_bytes == 0) kept.clear();
     // The next message of a group is often close behind its head.
     for (const Entry* entry : unacked) {
       if (!fair_ && place_of(*entry).level == level)

@@ -92,6 +92,7 @@ void InterleavedPages::read_page(PageNumber number, RestoredQueue* restored,
     entry.published_at = message.published_wall_ms;
     entry.delivery_count = message.delivery_count;
     entry.page = number;
+    page.apply_return(entry);
   }
   page.alive = read;
   page.appended = std::move(read);

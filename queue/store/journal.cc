@@ -87,7 +87,7 @@ DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create(
 
 bool Journal::prepare() {
   const Lock one(prepare_mutex_);
-  return prepare_next() && reserve_.fill();
+  return reserve_.fill() && prepare_next();
 }
 
 bool Journal::prepare_next() {
@@ -133,9 +133,13 @@ DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create_in_need(std::uint
   if (!created && created.error().no_space() && has_last_room(least_bytes)) {
     created = create_next(kLastFileBytes, least_bytes);
   }
-  if (!created && created.error().disk_full() && reserve_.release(2 * least_bytes)) {
-    // The file system needs some of it for itself.
-    created = create_next(reserve_.part() / 4 * 3, least_bytes);
+  if (!created && created.error().disk_full()) {
+    const std::uint64_t file_bytes = options_.reserve_bytes / 8;
+    reserve_.lend(Reserve::For::kRecords, std::max(file_bytes, least_bytes),
+                  [&]() LV_REQUIRES(mutex_) {
+                    created = create_next(file_bytes, least_bytes);
+                    return created || !created.error().disk_full();
+                  });
   }
   return created;
 }
@@ -215,6 +219,7 @@ DiskFailure Journal::write(RecordBatch* batch) {
     return error;
   }
   to.end += bytes;
+  room_.store(to.size - std::min(to.size, to.end), std::memory_order_relaxed);
   to.torn_end = 0;
   to.unsynced = true;
   closed_untold_.clear();
@@ -288,7 +293,12 @@ Journal::Appended Journal::append(RecordBatch& batch) {
     if (!rotate(most, &result)) return result;
   }
   auto error = write(&batch);
-  if (error && error->disk_full() && reserve_.release(most)) error = write(&batch);
+  if (error && error->disk_full()) {
+    reserve_.lend(Reserve::For::kRecords, most, [&]() LV_REQUIRES(mutex_) {
+      error = write(&batch);
+      return !error || !error->disk_full();
+    });
+  }
   if (error) return not_appended(*error);
   counters_.records += batch.records();
   counters_.bytes += batch.bytes();
@@ -449,6 +459,8 @@ bool Journal::close() {
   next_.reset();
   has_next_.store(false, std::memory_order_release);
   if (current_) current_->file->truncate(current_->end);
+  // Another program would take that space before the next start.
+  reserve_.fill();
   return true;
 }
 

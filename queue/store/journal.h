@@ -84,9 +84,9 @@ class Journal {
   bool prepare();
   bool has_next() const { return has_next_.load(std::memory_order_acquire); }
   bool prepared() const { return has_next() && reserve_.whole(); }
-  // The disk is full, and something has to be written before anything can be freed: gives it what
-  // was kept for that. False: there is nothing left.
-  bool give_reserve() { return reserve_.release_all(); }
+  Reserve& reserve() { return reserve_; }
+  // The bytes that the current file can still take.
+  std::uint64_t room() const { return room_.load(std::memory_order_relaxed); }
 
   // Number of the file that appends go to. Whatever is appended later goes there or to later ones.
   std::uint32_t current_file() const { return current_number_.load(std::memory_order_acquire); }
@@ -204,6 +204,7 @@ class Journal {
   Mutex sync_mutex_;  // of the one that syncs
   std::atomic<std::uint32_t> format_{options_.format};
   std::atomic<bool> has_next_{false};
+  std::atomic<std::uint64_t> room_{0};
   std::atomic<std::uint32_t> current_number_{0};
   std::atomic<JournalPosition> written_{0};
   std::atomic<JournalPosition> durable_{0};

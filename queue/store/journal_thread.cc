@@ -110,7 +110,7 @@ void JournalThread::prepare_files() {
 }
 
 void JournalThread::prepare() {
-  if (journal_.prepared() || journal_.failure()) return;
+  if ((journal_.prepared() && !out_of_space_) || journal_.failure()) return;
   const bool prepared = journal_.prepare();
   if (journal_.failure()) return options_.on_failed();
   if (prepared == out_of_space_) {

@@ -52,6 +52,7 @@ void PageJobs::write_pages(std::int64_t wall, const std::function<void()>& then)
 void PageJobs::write_segment(std::vector<PageWrite> writes, std::int64_t wall,
                              const std::function<void()>& then) {
   ++jobs_;
+  parts_.budget->count_page_write(1);
   parts_.worker->post(
       [this, pages = std::move(writes), wall, then, alive = std::weak_ptr<int>(alive_)] {
         auto written = parts_.segments->write(pages, wall);
@@ -66,6 +67,7 @@ void PageJobs::write_segment(std::vector<PageWrite> writes, std::int64_t wall,
 void PageJobs::pages_written(const std::vector<PageWrite>& pages,
                              const DiskResult<std::vector<PageLocation>>& written) {
   --jobs_;
+  parts_.budget->count_page_write(-1);
   if (!written) parts_.on_disk_error(written.error());
   for (std::size_t i = 0; i < pages.size(); ++i) {
     const bool found = queues_.tell(pages[i].queue, [&](MessageQueue& core, Effects* effects) {
@@ -79,17 +81,19 @@ void PageJobs::pages_written(const std::vector<PageWrite>& pages,
   }
 }
 
-void PageJobs::page_in(QueueKey key, PageNumber number) {
+void PageJobs::page_in(QueueKey key, PageNumber number, const Claim& claim) {
   StoredQueue* queue = queues_.find(key);
   const Page* page = queue == nullptr ? nullptr : queue->core().find_page(number);
   if (page == nullptr || !page->stored) return;
-  post_read(key, page->location, !page->survey_only,
-            [this, key, number](std::vector<LoadedMessage> loaded, const auto& damages) {
-              for (const Damage& damage : damages) parts_.on_damage(damage);
-              queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
-                core.page_loaded(number, std::move(loaded), parts_.clock->now_ms(), effects);
-              });
-            });
+  post_read(
+      key, page->location, !page->survey_only,
+      [this, key, number](std::vector<LoadedMessage> loaded, const auto& damages) {
+        for (const Damage& damage : damages) parts_.on_damage(damage);
+        queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
+          core.page_loaded(number, std::move(loaded), parts_.clock->now_ms(), effects);
+        });
+      },
+      claim);
 }
 
 void PageJobs::read_page(QueueKey key, const PageLocation& where, const OnRead& then) {
@@ -122,18 +126,22 @@ std::optional<std::vector<LoadedMessage>> PageJobs::read_now(const PageLocation&
 }
 
 // The worker tries until there is a descriptor to read the page with.
-void PageJobs::post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then) {
+void PageJobs::post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then,
+                         const Claim& claim) {
   reading_.emplace(where.segment, where.offset);
-  auto job = [this, key, then, where, urgent, alive = std::weak_ptr<int>(alive_)] {
+  auto job = [this, key, then, where, urgent, claim, alive = std::weak_ptr<int>(alive_)] {
     auto damages = std::make_shared<std::vector<Damage>>();
     auto messages =
         std::make_shared<std::optional<std::vector<PageMessage>>>(parts_.segments->try_read(
             key, where, [&](const Damage& damage) { damages->push_back(damage); }));
     if (!*messages) std::this_thread::sleep_for(kDescriptorRetry);
-    parts_.post([this, key, then, where, urgent, messages, damages, alive] {
+    if (*messages && claim) {
+      for (const PageMessage& read : **messages) read.message->charge_to(claim->pool());
+    }
+    parts_.post([this, key, then, where, urgent, claim, messages, damages, alive] {
       if (alive.expired()) return;
       reading_.erase(reading_.find({where.segment, where.offset}));
-      if (!*messages) return post_read(key, where, urgent, then);
+      if (!*messages) return post_read(key, where, urgent, then, claim);
       then(to_loaded(std::move(**messages), where), *damages);
     });
   };

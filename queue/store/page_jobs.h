@@ -22,9 +22,12 @@ class PageJobs final : public PageReader {
  public:
   PageJobs(const StoreParts& parts, AttachedQueues& queues) : parts_(parts), queues_(queues) {}
 
+  // The memory for a read. It is held until the messages are there.
+  using Claim = std::shared_ptr<const MemoryClaim>;
+
   // The effects of these names.
   void page_out(QueueKey key, PageNumber number);
-  void page_in(QueueKey key, PageNumber number);
+  void page_in(QueueKey key, PageNumber number, const Claim& claim = nullptr);
   void page_gone(QueueKey key);
   // Reads a stored page; then() runs on the loop. The queue is told only if messages are lost.
   using OnRead = std::function<void(std::vector<LoadedMessage>, const std::vector<Damage>&)>;
@@ -45,7 +48,8 @@ class PageJobs final : public PageReader {
 
  private:
   // `urgent`: a client waits, so the read goes before the worker's other jobs.
-  void post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then);
+  void post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then,
+                 const Claim& claim = nullptr);
   // Has the queue read the page if that counts more messages than `loaded` has.
   void recount(QueueKey key, const PageLocation& where, const std::vector<LoadedMessage>& loaded);
   void write_segment(std::vector<PageWrite> writes, std::int64_t wall,

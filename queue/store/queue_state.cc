@@ -14,6 +14,7 @@ constexpr std::uint32_t kTopLevel = 1u << 31;
 constexpr std::uint32_t kImplicitPriorities = 1u << 30;
 constexpr std::uint32_t kHasSharedRecords = 1u << 29;
 constexpr std::uint32_t kHasSeqList = 1u << 28;
+constexpr std::uint32_t kHasReturns = 1U << 27;
 // No queue gets that far; sums below it do not overflow.
 constexpr std::uint64_t kSeqMax = std::uint64_t{1} << 62;
 
@@ -64,10 +65,16 @@ class Reader {
 std::uint32_t write_page(const Page& page, std::uint32_t format_limit, Writer* out) {
   const bool has_list = format_limit >= kCompactFormat && !page.alive.list().empty();
   const bool has_shared = !page.location.shared.empty();
+  std::vector<std::uint64_t> returned;
+  for (const auto& [seq, noted] : page.returns) {
+    if (format_limit >= kSharedBodyFormat && noted.is_durable && page.alive.contains(seq))
+      returned.push_back(seq);
+  }
   out->u32(page.location.segment);
   out->u32(static_cast<std::uint32_t>(page.level) | (page.top_level ? kTopLevel : 0) |
            (page.implicit_priorities ? kImplicitPriorities : 0) |
-           (has_shared ? kHasSharedRecords : 0) | (has_list ? kHasSeqList : 0));
+           (has_shared ? kHasSharedRecords : 0) | (has_list ? kHasSeqList : 0) |
+           (returned.empty() ? 0 : kHasReturns));
   out->u64(page.location.offset);
   out->u64(page.location.bytes);
   out->u64(page.body_bytes);
@@ -86,7 +93,29 @@ std::uint32_t write_page(const Page& page, std::uint32_t format_limit, Writer* o
     out->u32(records.segment);
     out->u64(records.bytes);
   }
-  return has_list || has_shared ? kCompactFormat : kFirstFormat;
+  if (returned.empty()) return has_list || has_shared ? kCompactFormat : kFirstFormat;
+  std::ranges::sort(returned);
+  out->u32(static_cast<std::uint32_t>(returned.size()));
+  for (const std::uint64_t seq : returned) {
+    const PageReturn& noted = page.returns.at(seq);
+    out->u32(static_cast<std::uint32_t>(seq - page.alive.first()));
+    out->u32(noted.delivery_count);
+    out->u64(static_cast<std::uint64_t>(noted.retry_after_ms + 1));
+  }
+  return kSharedBodyFormat;
+}
+
+bool read_returns(Reader* in, Page* page) {
+  // Thousands of years. Sums of such times do not overflow.
+  constexpr std::uint64_t kRetryMax = std::uint64_t{1} << 48;
+  for (std::uint32_t left = in->u32(); left > 0; --left) {
+    const std::uint64_t seq = page->alive.first() + in->u32();
+    const std::uint32_t count = in->u32();
+    const std::uint64_t retry = in->u64();
+    if (in->failed() || count > INT32_MAX || retry > kRetryMax) return false;
+    page->returns[seq] = {static_cast<std::int64_t>(retry) - 1, count, /*is_durable=*/true};
+  }
+  return true;
 }
 
 bool read_seq_bits(Reader* in, std::uint64_t first, std::uint64_t last, SeqSet* seqs) {
@@ -119,7 +148,8 @@ bool read_seq_list(Reader* in, std::uint64_t first, std::uint64_t last, SeqSet* 
 bool read_page(Reader* in, Page* page) {
   page->location.segment = in->u32();
   const std::uint32_t level = in->u32();
-  page->level = level & ~(kTopLevel | kImplicitPriorities | kHasSharedRecords | kHasSeqList);
+  page->level =
+      level & ~(kTopLevel | kImplicitPriorities | kHasSharedRecords | kHasSeqList | kHasReturns);
   page->implicit_priorities = (level & kImplicitPriorities) != 0;
   page->top_level = (level & kTopLevel) != 0;
   page->location.offset = in->u64();
@@ -139,6 +169,7 @@ bool read_page(Reader* in, Page* page) {
       page->location.shared.push_back({segment, in->u64()});
     }
   }
+  if ((level & kHasReturns) != 0 && !read_returns(in, page)) return false;
   page->appended = page->alive;
   page->count = page->alive.size();
   page->stored = true;

@@ -292,7 +292,8 @@ void QueueStore::fail() {
 
 void QueueStore::continue_collecting() {
   if (!collector_.may_proceed() || pages_.has_pending() || has_pending() || failed_) return;
-  collector_.proceed(journal_file_, parts_.segments->format_limit(), &batch_);
+  collector_.proceed(journal_file_,
+                     std::max(parts_.segments->format_limit(), parts_.journal->format()), &batch_);
 }
 
 }  // namespace leveret::queue::store

@@ -57,7 +57,9 @@ class QueueStore {
   void settle_elsewhere(Key key, MessageSeq seq) { add_run(key, seq.value, 1, &settles_ahead_); }
   void mark(Key key, const Effect& effect);
   void page_out(Key key, PageNumber page) { pages_.page_out(key, page); }
-  void page_in(Key key, PageNumber page) { pages_.page_in(key, page); }
+  void page_in(Key key, PageNumber page, const PageJobs::Claim& claim = nullptr) {
+    pages_.page_in(key, page, claim);
+  }
   void read_page(Key key, const PageLocation& where, const PageJobs::OnRead& then) {
     pages_.read_page(key, where, then);
   }
@@ -172,7 +174,7 @@ class QueueStore {
   HeldRecords held_{queues_};
   PageJobs pages_{parts_, queues_};
   PageCompaction compaction_{parts_, queues_, pages_};
-  StateCollector collector_{queues_, held_, pages_, compaction_, parts_.state_step};
+  StateCollector collector_{queues_, held_, pages_, compaction_, *parts_.budget, parts_.state_step};
 
   RecordBatch batch_;
   std::vector<SettleRun> settles_;

@@ -247,10 +247,16 @@ void Recovery::apply_message(const RecordReader::Record& record, std::uint32_t f
 void Recovery::apply_return(const ReturnNote& returned) {
   const auto queue = queues_.find(returned.place.queue);
   if (queue == queues_.end()) return;
-  // If a page has the message, that page was written after the return.
-  const auto message = queue->second.alive.find(returned.place.seq);
-  if (message == queue->second.alive.end()) return;
-  queue->second.delivered_up_to = std::max(queue->second.delivered_up_to, returned.place.seq);
+  const std::uint64_t seq = returned.place.seq;
+  const auto message = queue->second.alive.find(seq);
+  Page* page = page_with(queue->second, seq);
+  if (page == nullptr && message == queue->second.alive.end()) return;
+  queue->second.delivered_up_to = std::max(queue->second.delivered_up_to, seq);
+  if (page != nullptr) {
+    page->returns[seq] = {returned.retry_after_ms.value_or(-1), returned.delivery_count,
+                          /*is_durable=*/true};
+    return;
+  }
   message->second.delivery_count = returned.delivery_count;
   queue->second.retries[returned.place.seq] = returned.retry_after_ms;
 }

@@ -22,10 +22,16 @@ DiskFailure Reserve::grow() {
     if (!created) return created.error();
     file_ = std::move(*created);
   }
-  while (size_ < bytes_) {
-    const std::uint64_t size = std::min(bytes_, (size_ / part() + 1) * part());
-    if (auto error = file_->allocate(size)) return error;
-    size_ = size;
+  constexpr std::uint64_t kBlockBytes = 4096;
+  for (std::uint64_t step = part(); size_ < bytes_;) {
+    const std::uint64_t size = std::min(bytes_, (size_ / step + 1) * step);
+    DiskFailure error = file_->allocate(size);
+    if (error && (!error->disk_full() || step <= kBlockBytes)) return error;
+    if (error) {
+      step /= 2;
+    } else {
+      size_ = size;
+    }
   }
   if (auto error = file_->sync()) return error;
   return disk_.sync_directory();
@@ -34,10 +40,15 @@ DiskFailure Reserve::grow() {
 bool Reserve::fill() {
   if (whole()) return true;
   const Lock lock(mutex_);
+  return refill();
+}
+
+bool Reserve::refill() {
   open();
   if (size_ < bytes_) {
     const auto space = disk_.space();
-    if (space && space->free < 2 * (bytes_ - size_)) return false;
+    // Such a disk takes the space for a write only at the next sync.
+    if (disk_.copies_on_write() && space && space->free < 2 * (bytes_ - size_)) return false;
     // Any other failure will show where it matters.
     if (const DiskFailure error = grow(); error && error->no_space()) return false;
   }
@@ -52,18 +63,17 @@ bool Reserve::shrink_to(std::uint64_t size) {
   return true;
 }
 
-bool Reserve::release(std::uint64_t least_bytes) {
-  if (!mutex_.try_lock()) return false;
-  const Lock lock(mutex_, std::adopt_lock);
-  if (bytes_ == 0 || !open() || size_ <= least_bytes) return false;
-  const std::uint64_t parts_left = (size_ - least_bytes - 1) / part();
-  return parts_left >= kParts / 2 && shrink_to(parts_left * part());
-}
-
-bool Reserve::release_all() {
-  if (!mutex_.try_lock()) return false;
-  const Lock lock(mutex_, std::adopt_lock);
-  return bytes_ > 0 && open() && size_ > 0 && shrink_to(0);
+void Reserve::lend(For purpose, std::uint64_t bytes, const std::function<bool()>& write) {
+  const Lock lock(mutex_);
+  const std::uint64_t kept = static_cast<std::uint64_t>(purpose) * part();
+  if (bytes_ == 0 || !open() || (kept > 0 && size_ < kept + bytes)) return;
+  // The file system needs some space for itself.
+  for (std::uint64_t step = bytes + part() / 8 + 1; size_ > kept; step *= 2) {
+    std::uint64_t size = size_ - std::min(step, size_ - kept);
+    if (disk_.copies_on_write()) size -= size % part();
+    if (!shrink_to(size) || write()) break;
+  }
+  refill();
 }
 
 }  // namespace leveret::queue::store

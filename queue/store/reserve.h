@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "protocol/base/mutex.h"
@@ -19,23 +20,23 @@ class Reserve {
   // `bytes`: 0 for none.
   Reserve(Disk& disk, std::uint64_t bytes) : disk_(disk), bytes_(bytes), whole_(bytes == 0) {}
 
-  // It is taken and given back in parts of this size: btrfs frees what was allocated at once only
-  // as a whole.
-  std::uint64_t part() const { return (bytes_ + kParts - 1) / kParts; }
   bool whole() const { return whole_.load(std::memory_order_acquire); }
-  // Takes what is missing, if the disk has twice as much: what was given back just now is needed.
-  // False: it has not.
+  // Takes as much of the missing space as the disk has. Returns whole().
   bool fill();
-  // Gives back parts of so many bytes at least, but keeps half for the saved state. False: it does
-  // not have that much, or is being filled, and nothing was given back.
-  bool release(std::uint64_t least_bytes);
-  // Gives back all there is. False: there is nothing.
-  bool release_all();
+
+  // Nothing is freed without a saved state, so the others leave so many eighths.
+  enum class For : std::uint8_t { kState = 0, kDefinitions = 2, kRecords = 3 };
+  // Gives the disk about `bytes`, and calls write(). While that returns false for lack of space, it
+  // gives more. It then takes back what is left, before another program does. Blocks while another
+  // thread borrows. write() is not called if the reserve is too small.
+  void lend(For purpose, std::uint64_t bytes, const std::function<bool()>& write);
 
   static constexpr const char* kFileName = "full-disk.reserve";
 
  private:
-  static constexpr std::uint64_t kParts = 4;
+  // It is allocated in parts of this size: btrfs frees what was allocated at once only as a whole.
+  std::uint64_t part() const { return (bytes_ + 7) / 8; }
+  bool refill() LV_REQUIRES(mutex_);
 
   // Opens what an earlier process has left; false: nothing.
   bool open() LV_REQUIRES(mutex_);

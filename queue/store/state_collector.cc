@@ -24,6 +24,7 @@ Page page_to_save(const Page& page, QueueKey key, const HeldRecords& held) {
   saved.top_level = page.top_level;
   saved.implicit_priorities = page.implicit_priorities;
   saved.location = page.location;
+  saved.returns = page.returns;
   saved.alive = page.alive.common(page.appended);
   bool is_exact = true;
   const auto erase_held = [&](std::uint64_t first, std::uint64_t count) {
@@ -122,7 +123,11 @@ void StateCollector::search() {
 }
 
 void StateCollector::leave_journal() {
-  const bool rewrite = collecting_->leaving_bytes < collecting_->rewrite_bytes;
+  const std::uint64_t bytes = collecting_->leaving_bytes;
+  const bool rewrite =
+      bytes < collecting_->rewrite_bytes && budget_.has_room(DiskUse::kFreeingRewrite, bytes);
+  // The old files then stay until consumers have taken their messages.
+  if (!rewrite && !budget_.has_room(DiskUse::kFreeingPages, bytes)) return enter(Phase::kLeft);
   const bool is_complete = visit_queues([&](QueueKey key, MessageQueue&) {
     queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
       core.leave_journal(collecting_->up_to, rewrite, effects);

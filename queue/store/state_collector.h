@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "queue/store/attached_queues.h"
+#include "queue/store/disk_budget.h"
 #include "queue/store/held_records.h"
 #include "queue/store/page_compaction.h"
 #include "queue/store/page_jobs.h"
@@ -33,8 +34,13 @@ class StateCollector {
 
   // `step`: see Store::Options::state_step.
   StateCollector(AttachedQueues& queues, HeldRecords& held, PageJobs& pages,
-                 PageCompaction& compaction, std::size_t step)
-      : queues_(queues), held_(held), pages_(pages), compaction_(compaction), step_(step) {}
+                 PageCompaction& compaction, const DiskBudget& budget, std::size_t step)
+      : queues_(queues),
+        held_(held),
+        pages_(pages),
+        compaction_(compaction),
+        budget_(budget),
+        step_(step) {}
 
   // Messages leave the files up to `up_to`. Less than `rewrite_bytes` is appended again; more goes
   // to pages. REQUIRES: the previous state is complete.
@@ -84,6 +90,7 @@ class StateCollector {
   HeldRecords& held_;
   PageJobs& pages_;
   PageCompaction& compaction_;
+  const DiskBudget& budget_;
   const std::size_t step_;
   std::size_t visited_ = 0;  // queues and pages, in this step
   std::optional<Collecting> collecting_;

@@ -55,14 +55,22 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
                                 Journal::Options{options_.journal_file_bytes, options_.random,
                                                  options_.reserve_bytes, recovered_.journal_format},
                                 recovered_.next_journal_file);
+  budget_ = std::make_unique<DiskBudget>(disk_, *journal_, options_.journal_file_bytes);
   disk_.note_format(recovered_.journal_format);
   for (const Journal::FileInfo& file : recovered_.journal_files) journal_->adopt(file);
   saved_file_ = recovered_.next_journal_file;
   note_journal_length();
   if (recovered_.to_trim.empty()) return;
-  worker_.post([&disk, files = std::move(recovered_.to_trim)] {
+  const auto trim_all = [&disk, files = std::move(recovered_.to_trim)] {
     for (const Journal::FileInfo& file : files) trim(disk, file);
-  });
+  };
+  if (segments_.has_free_space(options_.journal_file_bytes)) {
+    worker_.post(trim_all);
+    return;
+  }
+  // On a full disk the previous run may have taken that space from the reserve.
+  trim_all();
+  journal_->reserve().fill();
 }
 
 Store::~Store() = default;
@@ -141,6 +149,7 @@ std::unique_ptr<QueueStore> Store::make_queue_store(
     std::function<void(std::function<void()>)> post) {
   QueueStore::Parts parts;
   parts.journal = journal_.get();
+  parts.budget = budget_.get();
   parts.worker = &worker_;
   parts.segments = &segments_;
   parts.clock = &clock_;
@@ -184,7 +193,14 @@ void Store::shrink_journal() {
   const auto needed = static_cast<std::uint64_t>(std::max<std::int64_t>(Message::bytes_alive(), 0));
   std::uint64_t closed = 0;
   for (const Journal::FileInfo& file : journal_->closed_files()) closed += file.bytes;
-  if (needed <= kShrinkBytes && 2 * needed < closed) post_save({true, true});
+  if (closed == 0 || saving_ || save_posted_) return;
+  const bool is_sparse = needed <= kShrinkBytes && 2 * needed < closed;
+  if (!is_sparse && !budget_->is_short()) return;
+  // On a full disk each state borrows from the reserve, so it is not repeated while nothing
+  // changes.
+  const std::uint64_t seen = journal_->written() + (closed << 32);
+  if (shrunk_at_.exchange(seen) != seen || !budget_->is_full())
+    post_save({true, is_sparse ? SIZE_MAX : 1});
 }
 
 bool Store::journal_overflows() const {
@@ -214,7 +230,7 @@ void Store::begin_saving(Wish wish) {
     const bool fits =
         bytes + options_.journal_file_bytes <= options_.journal_bytes + journal_extra_;
     const bool few = left <= kFilesMax + journal_extra_ / options_.journal_file_bytes;
-    if (fits && few && !wish.shrink) break;
+    if (fits && few && files.size() - left >= wish.shrink) break;
     bytes -= std::min(bytes, file.bytes);
     --left;
     retire_up_to_ = file.name.number;
@@ -222,6 +238,7 @@ void Store::begin_saving(Wish wish) {
   // All that these files hold is known to the loops when they are asked.
   closed_up_to_ = files.empty() ? 0 : files.back().name.number;
   saving_ = true;
+  is_shrinking_ = wish.shrink == 1;
   saved_file_ = current;
   // Acknowledgements stand in those files before the queue's loop hears of them. Once every loop
   // has ended a turn and begun another they are on their way to it, before it is asked.
@@ -243,7 +260,8 @@ void Store::collect() {
   first_unmeasured_segment_ = segments_.next_number();
   // What all loops append again must leave room in the journal, or it would have to go on from
   // there at once.
-  const std::uint64_t room = options_.journal_bytes - options_.journal_file_bytes;
+  const std::uint64_t room = is_shrinking_ ? options_.journal_file_bytes
+                                           : options_.journal_bytes - options_.journal_file_bytes;
   const std::uint64_t rewrite_bytes =
       std::min<std::uint64_t>(options_.rewrite_bytes, room / kRewritePart / loops_.size());
   for (std::size_t i = 0; i < loops_.size(); ++i) {
@@ -333,7 +351,14 @@ void Store::write_state() {
   const auto settle = [&]() -> DiskFailure {
     auto error = save();
     // Nothing is freed without a state.
-    if (error && error->disk_full() && journal_->give_reserve()) error = save();
+    if (error && error->disk_full()) {
+      std::uint64_t bytes = 0;
+      for (const std::string& payload : queue_states) bytes += 2 * payload.size();
+      journal_->reserve().lend(Reserve::For::kState, bytes, [&] {
+        error = save();
+        return !error || !error->disk_full();
+      });
+    }
     if (error) return error;
     for (const QueueStore::State& state : states_) {
       for (const PageLocation& page : state.gone) segments_.release(page);
@@ -344,6 +369,8 @@ void Store::write_state() {
     return journal_->retire(retire);
   };
   if (const auto error = settle()) return postpone_state(*error);
+  // Another program may be filling the disk, and would take the space that has just been freed.
+  if (budget_->is_full()) journal_->prepare();
   journal_->note_saved(saved.number);
 }
 

@@ -58,6 +58,7 @@ class Store {
   ~Store();
 
   Journal& journal() { return *journal_; }
+  DiskBudget& budget() { return *budget_; }
   const Segments& segments() const { return segments_; }
   std::uint64_t journal_file_bytes() const { return options_.journal_file_bytes; }
   // As found at the start, but for the queues, which are taken. REQUIRES: no loop runs yet.
@@ -87,7 +88,7 @@ class Store {
                  std::vector<std::function<void(std::function<void()>)>> posts);
 
   // Saves the state if the journal asks for it; `always`: in any case. Any thread.
-  void save_state(bool always) { post_save({always, false}); }
+  void save_state(bool always) { post_save({always}); }
   // The disk is short of space: gives back that of journal files which hold little that is needed.
   // Any thread; to be called again and again while that lasts.
   void shrink_journal();
@@ -99,7 +100,7 @@ class Store {
  private:
   struct Wish {
     bool always = false;
-    bool shrink = false;  // no message is to need a closed file any more
+    std::size_t shrink = 0;  // no message is to need so many of the oldest files any more
   };
   void post_save(Wish wish);
   // On the worker:
@@ -130,6 +131,7 @@ class Store {
   Mutex restored_mutex_;
   Segments segments_;
   std::unique_ptr<Journal> journal_;
+  std::unique_ptr<DiskBudget> budget_;
 
   std::vector<QueueStore*> loops_;
   std::vector<std::function<void(std::function<void()>)>> posts_;
@@ -143,6 +145,9 @@ class Store {
   // less room those messages would be appended again without end, each time filling the files they
   // left.
   std::atomic<std::uint64_t> journal_extra_{0};
+  // What shrink_journal() has last seen of the journal.
+  std::atomic<std::uint64_t> shrunk_at_{0};
+  bool is_shrinking_ = false;
   std::size_t turns_missing_ = 0;
   std::size_t states_missing_ = 0;
   std::vector<QueueStore::State> states_;

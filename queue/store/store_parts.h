@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "protocol/base/clock.h"
+#include "queue/store/disk_budget.h"
 #include "queue/store/journal.h"
 #include "queue/store/segments.h"
 #include "queue/store/worker.h"
@@ -14,6 +15,7 @@ namespace leveret::queue::store {
 // What the Store lends to the QueueStore of one loop.
 struct StoreParts {
   Journal* journal = nullptr;
+  DiskBudget* budget = nullptr;
   Worker* worker = nullptr;
   Segments* segments = nullptr;  // changed on the worker only
   const Clock* clock = nullptr;

@@ -17,7 +17,7 @@ using namespace leveret::queue;
 using namespace leveret::queue::store;
 
 void touch(const Message& message) {
-  const std::string_view image = message.image();
+  const std::string_view image(message.before_body().data(), message.image_size());
   for (std::string_view part :
        {message.exchange(), message.routing_key(), message.properties(), message.body()}) {
     if (part.empty()) continue;
@@ -39,6 +39,11 @@ extern "C" int leveret_fuzz_message_record(const std::uint8_t* data, std::size_t
   parse_settles(input, &runs);
   DeliveryMark mark;
   parse_mark(input, &mark);
+  parse_clock(input);
+  static const MessageRef lender = Message::create({"", "", {"\0\0", 2}}, "x");
+  if (const MessageRef around = Message::restore_around(*lender, input, true, 0, -1)) {
+    if (!Message::restore(around->image(), true, 0, -1)) std::abort();
+  }
   MessageRecord record;
   if (!parse_message_record(input, &record)) return 0;
   const MessageRef message = restore_message(record);

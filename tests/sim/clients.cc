@@ -89,7 +89,7 @@ void Clients::check_counts() {
   if (ledger.damaged()) return;
   const queue::QueueCounts counts = host_.counts();
   // No effect tells the ledger that a message has died and waits for disk space.
-  if (counts.awaits_disk) return;
+  if (counts.awaits_disk || counts.is_forwarding) return;
   const auto at_least = [&](const char* what, std::uint64_t value, std::uint64_t persistent,
                             std::uint64_t transient) {
     if (value >= persistent && value <= persistent + transient) return;

@@ -47,7 +47,9 @@ Inspected inspect(Disk& disk) {
       std::uint64_t bytes = 0;
       for (const PageMessage& message : segments.read(id, page.location, on_damage)) {
         if (!page.alive.contains(message.seq.value)) continue;
-        here.push_back(found(queue, message.seq, *message.message, message.delivery_count));
+        Entry entry = PageMessage(message).to_entry();
+        page.apply_return(entry);
+        here.push_back(found(queue, entry.seq, *entry.message, entry.delivery_count));
         bytes += message.message->body_size();
       }
       if (bytes != page.body_bytes && !result.damage_reported)

@@ -64,7 +64,7 @@ Life::Life(Disk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& pl
       .failed = [](const std::string& what) { trace("  failed: %s", what.c_str()); }};
   if (in_cluster) calls.sync_here = nullptr;
   calls.start_sync = start_sync;
-  commit_point_ = std::make_unique<CommitPoint>(loops_, *store_, disk, true, calls);
+  commit_point_ = std::make_unique<CommitPoint>(loops_, *store_, true, calls);
   for (std::size_t i = 0; i < loops(); ++i) add_parts(loop(i));
 }
 

@@ -15,8 +15,6 @@
 namespace leveret::server {
 namespace {
 
-// A fast publisher adds some 500 MB a second; a quarter of a second of that is what the watermark
-// may be exceeded by.
 constexpr std::chrono::milliseconds kInterval{250};
 
 constexpr std::uint64_t kMegabyte = 1'000'000;
@@ -64,16 +62,22 @@ void Alarms::check_now() {
 }
 
 void Alarms::watch_memory() {
-  check_memory();
+  // Fast publishers add about a megabyte in a millisecond.
+  constexpr std::uint64_t kIntervalMinMs = 15;
+  const std::uint64_t used = check_memory();
+  const auto pause =
+      memory_low_ ? kInterval.count()
+                  : static_cast<MonotonicMs>(std::clamp<std::uint64_t>(
+                        (memory_limit_ - used) / kMegabyte, kIntervalMinMs, kInterval.count()));
   if (disk_space_.low() || store_full_) disk_.reclaim_space();
-  loop_.call_at(loop_.clock().now_ms() + kInterval.count(), [this](Loop&) { watch_memory(); });
+  loop_.call_at(loop_.clock().now_ms() + pause, [this](Loop&) { watch_memory(); });
 }
 
 void Alarms::watch_disk() {
   loop_.call_at(loop_.clock().now_ms() + check_disk().count(), [this](Loop&) { watch_disk(); });
 }
 
-void Alarms::check_memory() {
+std::uint64_t Alarms::check_memory() {
   std::uint64_t used = resident_memory();
   const auto messages =
       static_cast<std::uint64_t>(std::max<std::int64_t>(queue::Message::bytes_alive(), 0));
@@ -83,7 +87,7 @@ void Alarms::check_memory() {
     used = resident_memory();
   }
   give_back_memory(used, messages);
-  if (memory_low_ == (used >= memory_limit_)) return;
+  if (memory_low_ == (used >= memory_limit_)) return used;
   memory_low_ = !memory_low_;
   if (memory_low_) {
     spdlog::warn("memory alarm: {} MiB in use, watermark {} MiB; publishers are blocked",
@@ -92,6 +96,7 @@ void Alarms::check_memory() {
     spdlog::warn("memory alarm cleared: {} MiB in use", used >> 20);
   }
   publish();
+  return used;
 }
 
 void Alarms::give_back_memory(std::uint64_t used, std::uint64_t messages) {
@@ -116,10 +121,7 @@ std::chrono::milliseconds Alarms::check_disk() {
     return kInterval;
   }
   disk_unknown_ = false;
-  const auto as_signed = [](std::uint64_t bytes) {
-    return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, INT64_MAX / 2));
-  };
-  if (on_disk_check_) on_disk_check_(as_signed(space->free) - as_signed(disk_space_.limit()));
+  if (on_disk_check_) on_disk_check_(space->free, disk_space_.limit());
   const bool was_low = disk_space_.low();
   const auto again = disk_space_.note(space->free, now());
   const bool other_nodes = name_low_disks(space->free);

@@ -41,8 +41,10 @@ class Alarms {
   // Returns limits.disk_free_limit in bytes. Any thread.
   static std::uint64_t disk_limit_of(const config::Limits& limits);
 
-  // Before start(). Each check of the disk calls it with the free bytes above the limit.
-  void on_disk_check(std::function<void(std::int64_t)> call) { on_disk_check_ = std::move(call); }
+  // Before start(). Each check of the disk calls it with the free bytes and the limit.
+  void on_disk_check(std::function<void(std::uint64_t, std::uint64_t)> call) {
+    on_disk_check_ = std::move(call);
+  }
   void start();
   void set_limits(const config::Limits& limits);
   // The message store has no space for what publishers send: as if the disk were low on space.
@@ -67,7 +69,8 @@ class Alarms {
  private:
   void watch_memory();
   void watch_disk();
-  void check_memory();
+  // Returns the bytes in use.
+  std::uint64_t check_memory();
   void give_back_memory(std::uint64_t used, std::uint64_t messages);
   // When to look again.
   std::chrono::milliseconds check_disk();
@@ -81,7 +84,7 @@ class Alarms {
   queue::store::Disk& disk_;
   const OnChange on_change_;
   const FindLowDisks find_low_disks_;
-  std::function<void(std::int64_t)> on_disk_check_;
+  std::function<void(std::uint64_t, std::uint64_t)> on_disk_check_;
   std::vector<LowDisk> low_disks_;
   std::vector<LowDisk> last_found_;  // by the last check
   std::uint64_t memory_limit_ = 0;

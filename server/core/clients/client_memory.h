@@ -12,6 +12,7 @@ enum class ClientMemory : std::uint8_t {
   kReplies,      // the part of kOutput that no queue can hold back: direct replies and returns
   kAlarmInput,   // messages that had credit before the present alarm, and have arrived during it
   kParkedInput,  // more such messages, for which the disk has no room
+  kLargeInput,   // see LargeInput
 };
 
 // One owner's part of the process-wide total of a kind of ClientMemory, in bytes. The destructor

@@ -306,6 +306,26 @@ void IncomingPublish::deliver_reply(queue::MessageRef message,
       [message, then = std::move(then)](bool delivered) { then(message, delivered); });
 }
 
+ErrorResult IncomingPublish::claim_disk(const queue::Message& message,
+                                        const std::vector<QueueId>& queues, bool in_transaction) {
+  // A commit writes all of its messages at once.
+  const std::uint64_t earlier = in_transaction ? connection_.transaction_memory().bytes() : 0;
+  Loop& loop = connection_.loop();
+  if (disk_budget_of(loop).is_small(earlier + message.image_size())) return std::nullopt;
+  // Some queues store transient messages, too.
+  if (!message.persistent() && !routed_.delayed &&
+      !connection_.client().vhost()->routes->tables().any_stores_all(queues))
+    return std::nullopt;
+  // Other large messages may have arrived since the header was checked.
+  if (in_transaction ? has_disk_room(TransactionShare::total() + message.image_size())
+                     : queues_of(loop).budget().claim(queue::store::DiskUse::kPublish, message))
+    return std::nullopt;
+  if (earlier == 0) return disk_full_error(message.charged_bytes());
+  return protocol::make_error(
+      protocol::ReplyCode::kContentTooLarge,
+      "the open transactions are larger than the free disk space; commit more often");
+}
+
 ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) {
   // This comes first, so that no exchange remembers a refused request.
   if (starts_gather_) [[unlikely]] {
@@ -328,12 +348,10 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
                                       "' exceed the work limit; send a smaller message, or "
                                       "simplify the rule that the broker's log names");
   }
-  // Some queues store transient messages, too.
   const VhostView& vhost = *connection_.client().vhost();
-  const queue::Message& message = *publish->message;
-  if (!message.persistent() && !has_disk_room(message.charged_bytes()) &&
-      (routed_.delayed || vhost.routes->tables().any_stores_all(queues))) {
-    return disk_full_error(message.charged_bytes());
+  if (in_transaction ||
+      !disk_budget_of(connection_.loop()).is_small(publish->message->image_size())) [[unlikely]] {
+    if (auto error = claim_disk(*publish->message, queues, in_transaction)) return error;
   }
   if (exchange_ != counted_exchange_) {
     pass_on_counts();

@@ -156,8 +156,11 @@ class IncomingPublish {
   using RouteAgain = std::function<Routed(Loop&, const queue::Message&, std::vector<QueueId>*)>;
   RouteAgain route_again() const;
   bool has_disk_room(std::uint64_t bytes) const {
-    return journal_of(connection_.loop()).commit_point().has_room(bytes);
+    const queue::store::DiskBudget& disk = disk_budget_of(connection_.loop());
+    return disk.is_small(bytes) || disk.has_room(queue::store::DiskUse::kPublish, bytes);
   }
+  [[gnu::noinline]] ErrorResult claim_disk(const queue::Message& message,
+                                           const std::vector<QueueId>& queues, bool in_transaction);
   bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
   bool should_wait_for_room() const;

@@ -165,7 +165,7 @@ bool SocketConnection::input_waits() const {
          (throttle.has_published() && paging_of(*loop_).holds_publishers()) ||
          (fills_backlog_ && paging_of(*loop_).writes_backlog()) ||
          (adds_replies_ && is_open() && replies_exceed_budget()) ||
-         in_flight_bytes_ > kInFlightBytes;
+         (large_input_ && large_input_->waits() && is_open()) || in_flight_bytes_ > kInFlightBytes;
 }
 
 void SocketConnection::on_ready(Socket::Ready what) {
@@ -208,7 +208,23 @@ void SocketConnection::process(std::string_view input) {
   if (is_paused() || output_.size() != earlier_output) reader_.pace().note_answer();
   reader_.input().expect(*transport_, input.empty() || !is_open() ? 0 : missing_bytes(input));
   reader_.input().keep(input);
+  if (received_.bytes - input_reviewed_at_ >= LargeInput::kBytesMin / 2) review_large_input();
   touch_output();
+}
+
+void SocketConnection::review_large_input() {
+  constexpr MonotonicMs kTurnPollMs = 5;
+  input_reviewed_at_ = received_.bytes;
+  const std::uint64_t bytes = incomplete_bytes() + reader_.input().kept().size();
+  if (bytes < 2 * LargeInput::kBytesMin || !is_open()) return end_large_input();
+  if (!large_input_) large_input_ = std::make_unique<LargeInput>();
+  large_input_->review(bytes, settings().memory.delivery_budget / 2, loop_->now());
+  if (!large_input_->waits()) return;
+  loop_->call_at(loop_->now() + kTurnPollMs, [this, own = id()](Loop& loop) {
+    if (connections_of(loop).find(own) == nullptr) return;
+    review_large_input();
+    resume_reading();
+  });
 }
 
 void SocketConnection::note_lag(Lag lag) {
@@ -395,6 +411,7 @@ void SocketConnection::on_tick() {
   if (adds_replies_) resume_reading();
   watchdog_.check();
   if (has_ended()) return;
+  if (large_input_ && !large_input_->waits()) review_large_input();
   if (client().throttle().tick()) go_on_later();
   output_.tick();
   // A fleet has many idle connections, and each buffer takes at least 512 bytes.

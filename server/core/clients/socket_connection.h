@@ -10,6 +10,7 @@
 
 #include "server/core/clients/client_output.h"
 #include "server/core/clients/connection.h"
+#include "server/core/clients/large_input.h"
 #include "server/core/clients/socket_reader.h"
 #include "server/core/clients/socket_watchdog.h"
 #include "server/core/clients/waiting_input.h"
@@ -126,6 +127,9 @@ class SocketConnection : public Connection {
   // that is being handled now is handled again there. False: it stays.
   bool move_towards(std::uint16_t loop, bool repeat_request);
 
+  // A message of at least LargeInput::kBytesMin is complete.
+  void end_large_input() { large_input_.reset(); }
+
  protected:
   // Handles the complete requests at the start of `input` for as long as accepts_requests(), and
   // returns the rest.
@@ -197,6 +201,7 @@ class SocketConnection : public Connection {
   bool may_read() const;
   // Input cannot be handled now, and not because of the client.
   bool input_waits() const;
+  void review_large_input();
   void count_received(std::size_t bytes);
   void process(std::string_view input);
   void note_lag(Lag lag);
@@ -225,6 +230,8 @@ class SocketConnection : public Connection {
   bool fills_backlog_ = false;           // its last input has met Lag::kUnconsumed
   bool adds_replies_ = false;            // its last input has led to note_adds_replies()
   std::size_t fanned_out_ = 0;           // queue entries since input last paused for them
+  std::unique_ptr<LargeInput> large_input_;
+  std::uint64_t input_reviewed_at_ = 0;  // in bytes received
   std::uint64_t in_flight_bytes_ = 0;    // published, and not yet taken by another loop
   int moves_ = 0;
   std::uint16_t move_to_ = 0;

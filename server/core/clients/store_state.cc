@@ -15,7 +15,7 @@ bool outcomes_are_stalled(const Loop& loop) {
 
 bool disk_can_spare(const Loop& loop, std::uint64_t bytes) {
   // Paging and streams write a message a second time.
-  return journal_of(loop).commit_point().has_room(2 * bytes);
+  return disk_budget_of(loop).has_room(queue::store::DiskUse::kPublish, 2 * bytes);
 }
 
 void after_confirms(Loop& loop, const QueueId& queue, const Task& then) {

@@ -8,11 +8,10 @@
 
 namespace leveret::server {
 
-CommitPoint::CommitPoint(Loops& loops, queue::store::Store& store, queue::store::Disk& disk,
-                         bool syncs_for_confirms, Calls calls)
+CommitPoint::CommitPoint(Loops& loops, queue::store::Store& store, bool syncs_for_confirms,
+                         Calls calls)
     : loops_(loops),
       store_(store),
-      disk_(disk),
       syncs_for_confirms_(syncs_for_confirms),
       calls_(std::move(calls)) {
   std::vector<queue::store::QueueStore*> stores;
@@ -87,17 +86,8 @@ void CommitPoint::wake_waiting() {
 
 void CommitPoint::note_full(bool full) {
   if (store_.journal().failure()) return;
-  full_.fetch_add(full ? 1 : -1, std::memory_order_acq_rel);
+  store_.budget().note_full(full);
   calls_.space_changed();
-}
-
-bool CommitPoint::has_room(std::uint64_t bytes) const {
-  // There is always a file of this size ahead; what does not fit gets one of its own.
-  const std::uint64_t file_bytes = store_.journal_file_bytes();
-  if (bytes < file_bytes / 2) return true;
-  const auto space = disk_.space();
-  if (!space) return true;
-  return space->free > bytes + file_bytes && space->file_max / 2 > bytes;
 }
 
 void CommitPoint::fail(const std::string& what) {

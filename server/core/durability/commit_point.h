@@ -41,8 +41,7 @@ class CommitPoint {
   };
 
   // Gives each loop its TurnJournal. `syncs_for_confirms`: false confirms what is merely written.
-  CommitPoint(Loops& loops, queue::store::Store& store, queue::store::Disk& disk,
-              bool syncs_for_confirms, Calls calls);
+  CommitPoint(Loops& loops, queue::store::Store& store, bool syncs_for_confirms, Calls calls);
   ~CommitPoint() { stop(); }
   // Ignores syncs that finish from now on. The loops must have ended.
   void stop();
@@ -67,9 +66,7 @@ class CommitPoint {
   // A caller that finds no space says so, and again when it does. Publishers are blocked as long as
   // anybody finds none.
   void note_full(bool full);
-  bool full() const { return full_.load(std::memory_order_acquire) > 0; }
-  // Whether a message of that size can be written; a larger one would hold up all others.
-  bool has_room(std::uint64_t bytes) const;
+  bool full() const { return store_.budget().is_full(); }
 
   // The disk has failed: nothing is confirmed any more, and publishers that wait are refused.
   void fail(const std::string& what);
@@ -83,7 +80,6 @@ class CommitPoint {
 
   Loops& loops_;
   queue::store::Store& store_;
-  queue::store::Disk& disk_;
   const bool syncs_for_confirms_;
   const Calls calls_;
   std::shared_ptr<AsyncSync> async_sync_;
@@ -92,7 +88,6 @@ class CommitPoint {
   std::int64_t async_began_us_ = 0;
   std::atomic<Position> async_durable_{0};
   std::atomic<bool> failed_{false};
-  std::atomic<int> full_{0};  // how many find no space
   Mutex held_mutex_;
   std::multiset<Position> held_ LV_GUARDED_BY(held_mutex_);
   std::atomic<Position> held_from_{kNotHeld};  // the least of held_

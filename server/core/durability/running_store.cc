@@ -103,16 +103,18 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   }
   const bool in_cluster = replicated.on_damage != nullptr;
   Store::Options options;
+  std::uint64_t reserve_bytes = kReserveBytesMax;
   if (const auto space = disk_->space()) {
     const std::uint64_t share = std::min(space->total / kFilePart, journal_most / kFiles);
     options.journal_file_bytes =
         std::min(std::clamp(share, kFileBytesMin, kFileBytesMax), space->file_max);
     options.segment_bytes = space->file_max / 2;
+    reserve_bytes = std::min(
+        {reserve_bytes, std::max(space->total / kFilePart, kFileBytesMin), space->file_max});
   }
   options.journal_bytes = kFiles * options.journal_file_bytes;
   // A cluster keeps room for its log, and so learns of a full disk while it can still write.
-  options.reserve_bytes =
-      in_cluster ? 0 : std::bit_floor(std::min(options.journal_file_bytes, kReserveBytesMax));
+  options.reserve_bytes = in_cluster ? 0 : std::bit_floor(reserve_bytes);
   options.random = queue::store::draw_random;
   options.on_failed = [this](const std::string& what) { commit_point_->fail(what); };
   options.on_damage = [replicated](const Damage& damage) {
@@ -148,7 +150,7 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   } catch (const std::runtime_error& error) {
     throw std::runtime_error("data directory " + directory + ": " + error.what());
   }
-  commit_point_ = std::make_unique<CommitPoint>(loops, *store_, *disk_,
+  commit_point_ = std::make_unique<CommitPoint>(loops, *store_,
                                                 durability.mode == config::Durability::Mode::kFsync,
                                                 calls(events, replicated));
   const queue::store::Recovered& found = store_->recovered();

@@ -94,6 +94,9 @@ inline TurnJournal& journal_of(const Loop& loop) {
 inline queue::store::QueueStore& store_of(const Loop& loop) {
   return journal_of(loop).store();
 }
+inline queue::store::DiskBudget& disk_budget_of(const Loop& loop) {
+  return journal_of(loop).commit_point().store().budget();
+}
 // Some loop finds no space for its journal: what that loop has to say to others waits.
 inline bool store_is_full(const Loop& loop) {
   return journal_of(loop).commit_point().full();

@@ -115,6 +115,8 @@ bool DeadLetters::count_unrouted(const Letter& letter, const Routed& routed) {
 
 bool DeadLetters::count_outcome(const Letter& letter, const LetterOutcome& outcome, bool taken) {
   using enum QueueLosses::Cause;
+  if (outcome.backlog_in)
+    queues_of(loop_).budget().note_target_backlog(letter.queue_id, *outcome.backlog_in);
   // Its queue still has it.
   if (letter.effect.kept && !outcome.offered) return false;
   if (outcome.refused) return count_lost(letter, kRefused, taken);
@@ -126,7 +128,7 @@ bool DeadLetters::count_outcome(const Letter& letter, const LetterOutcome& outco
 std::pair<std::function<void()>, std::function<void()>> DeadLetters::begin_move(
     queue::store::QueueStore::Key source) {
   loop_.assert_home();
-  return {[this, number = moving_.begin()] { moving_.end(number); }, begin_leaving(source)};
+  return {begin(keeping_), begin_leaving(source)};
 }
 
 std::function<void()> DeadLetters::begin_leaving(queue::store::QueueStore::Key source) {
@@ -139,16 +141,21 @@ std::function<void()> DeadLetters::begin_leaving(queue::store::QueueStore::Key s
 
 void DeadLetters::when_moved(std::function<void()> then) {
   loop_.assert_home();
-  if (!moving_.any()) return then();
+  if (!any_moving()) return then();
   // A letter that no queue takes begins a second move, by the DiscardKeeper, as its first one ends.
-  moving_.when_ended([this, last = std::move(then)] { moving_.when_ended(last); });
+  holding_.when_ended([this, last = std::move(then)] {
+    moving_.when_ended(
+        [this, last] { keeping_.when_ended([this, last] { moving_.when_ended(last); }); });
+  });
 }
 
 void DeadLetters::when_gone(queue::store::QueueStore::Key source, std::function<void()> then) {
   loop_.assert_home();
-  const auto at = leaving_.find(source);
-  if (at == leaving_.end()) return then();
-  at->second.when_ended(std::move(then));
+  holding_.when_ended([this, source, last = std::move(then)] {
+    const auto at = leaving_.find(source);
+    if (at == leaving_.end()) return last();
+    at->second.when_ended(last);
+  });
 }
 
 void DeadLetters::publish_across_loops(const Letter& letter, JointLetter joint,
@@ -311,7 +318,7 @@ void DeadLetters::publish_once(const Letter& letter, const queue::MessageRef& me
     joint.answered = [this, letter](const LetterOutcome& outcome, bool taken) {
       return count_outcome(letter, outcome, taken);
     };
-    joint.moved = [this, number = moving_.begin()] { moving_.end(number); };
+    joint.moved = begin_recording();
     return publish_across_loops(letter, std::move(joint), targets);
   }
   // The letter goes nowhere, or is not stored where it was.

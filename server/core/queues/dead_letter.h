@@ -16,7 +16,6 @@
 #include "queue/message.h"
 #include "queue/store/queue_store.h"
 #include "server/core/counters/flow_counts.h"
-#include "server/core/queues/dead_letter_space.h"
 #include "server/core/queues/death_history.h"
 #include "server/core/queues/ingress.h"
 #include "server/core/queues/under_way.h"
@@ -49,7 +48,6 @@ class DeadLetters {
  public:
   explicit DeadLetters(Loop& loop) : loop_(loop) {}
 
-  queue::DeadLetterSpace& space() { return space_; }
   // `effect`: a kDeadLetter of that queue.
   void add(const QueueHost& source, const queue::Effect& effect);
   // Publishes what was added. No effect inside itself.
@@ -65,7 +63,7 @@ class DeadLetters {
     run();
   }
   // Some are on their way to queues of other loops: the records that move them are to come.
-  bool any_moving() const { return moving_.any(); }
+  bool any_moving() const { return holding_.any() || moving_.any() || keeping_.any(); }
   // Runs when those that are on their way now have their records in what this loop writes next.
   void when_moved(std::function<void()> then);
   // Runs when all that are on their way out of that queue now are on stable storage elsewhere: it
@@ -74,6 +72,14 @@ class DeadLetters {
   // Makes the two functions above wait for a move. Returns JointLetter::moved and ::durable for it.
   std::pair<std::function<void()>, std::function<void()>> begin_move(
       queue::store::QueueStore::Key source);
+
+  // The same for rejected messages that their queue still holds. Call the result when they have
+  // left.
+  std::function<void()> begin_hold() { return begin(holding_); }
+  // As when_moved(), but only for the moves whose queues are being asked for places.
+  void when_recorded(std::function<void()> then) { moving_.when_ended(std::move(then)); }
+  // Makes that wait until the result is called.
+  std::function<void()> begin_recording() { return begin(moving_); }
 
  private:
   struct Letter {
@@ -111,6 +117,9 @@ class DeadLetters {
     bool full = false;  // there is one that has no room for it
   };
 
+  static std::function<void()> begin(UnderWay& stage) {
+    return [&stage, number = stage.begin()] { stage.end(number); };
+  }
   void publish_all();
   // Fills targets_. If the rules are too costly, the letter has gone back to its queue.
   Routed find_targets(const Letter& letter, const VhostView& vhost, exchange::RouteRequest request);
@@ -157,7 +166,6 @@ class DeadLetters {
                             const std::vector<QueueId>& targets);
 
   Loop& loop_;
-  JournalSpace space_{loop_};
   std::deque<Letter> letters_;
   std::vector<QueueId> targets_;
   bool running_ = false;
@@ -165,6 +173,8 @@ class DeadLetters {
   MonotonicMs cautious_until_ = 0;
   MonotonicMs worked_at_ = 0;
   std::uint64_t rule_work_ = 0;                                          // in the turn of that time
+  UnderWay holding_;                                                     // see begin_hold()
+  UnderWay keeping_;                                                     // see begin_move()
   UnderWay moving_;                                                      // until written
   std::unordered_map<queue::store::QueueStore::Key, UnderWay> leaving_;  // until durable
 };

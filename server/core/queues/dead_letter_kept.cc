@@ -46,7 +46,8 @@ void DeadLetters::publish_kept(const Letter& letter) {
   }
   // The queue has asked for disk space only before the first attempt.
   if (queue::KeptDeadLetters::is_stored_retry(letter.effect) &&
-      !space_.reserve(queue::memory_of(*letter.effect.message)))
+      queues_of(loop_).budget().claim_dead_letter(*letter.effect.message, letter.effect.reason) !=
+          queue::Room::kYes)
     return postpone(letter, 0);
   if (letter.delayed) return publish_postponed_delayed(letter, *source);
   // The route is a probe: the letter may be tried again, and must not be its own duplicate then.

@@ -37,9 +37,12 @@ void DiscardBound::on_tick() {
   if (max_bytes_ == 0) return;
   tick_.run_by(loop_.now() + kBoundTickMs);
   recount();
-  const std::int64_t shortage = budget_.disk_shortage;
+  queue::store::Store& store = journal_of(loop_).commit_point().store();
+  // Old messages begin to go before new ones are refused.
+  const std::int64_t shortage =
+      2 * static_cast<std::int64_t>(store.journal_file_bytes()) - store.budget().spare_bytes();
   // The messages stay if even all their space would not end a disk alarm.
-  const bool would_help = std::cmp_greater(bytes_, -budget_.disk_headroom.load());
+  const bool would_help = std::cmp_greater(bytes_, -store.budget().headroom());
   if (shortage <= 0 || !would_help || loop_.now() < free_disk_at_) return;
   excess_ = std::max(excess_, static_cast<std::uint64_t>(shortage));
   free_disk_at_ = loop_.now() + kSpaceReturnsMs;
@@ -75,8 +78,7 @@ void DiscardBound::proceed() {
   if (excess_ == 0 && exceeds(0)) recount();
   if (excess_ > 0) evict_some();
   is_due_ |= excess_ == 0 && exceeds(0);
-  const bool is_behind = exceeds(kOvershootMax) ||
-                         (*paging_of(loop_).thrifty() && store_of(loop_).pages_being_written() > 0);
+  const bool is_behind = exceeds(kOvershootMax);
   if (budget_.is_behind != is_behind) budget_.is_behind = is_behind;
 }
 

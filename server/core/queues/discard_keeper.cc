@@ -25,26 +25,30 @@ void DiscardKeeper::set_max_bytes(std::uint64_t max_bytes) {
   if (bound_) bound_->set_max_bytes(max_bytes);
 }
 
+bool DiscardKeeper::expect(const queue::Message& message) {
+  loop_.assert_home();
+  if (waiting_bytes_ + expected_bytes_ > kWaitingBytesMax) return false;
+  expected_bytes_ += message.image_size() + kMoveOverhead;
+  return true;
+}
+
 void DiscardKeeper::add(std::string_view vhost, DiscardLabel label, queue::store::QueueKey source,
                         const queue::Effect& effect) {
   loop_.assert_home();
-  // The memory that a move takes besides the message, roughly.
-  constexpr std::uint64_t kMoveOverhead = 1024;
+  expected_bytes_ = 0;
   Batch* batch = waiting_.empty() ? nullptr : waiting_.back().get();
-  if (batch == nullptr || batch->source != source || batch->bytes >= kWindowBytes / 8 ||
+  if (batch == nullptr || batch->source != source || batch->bytes >= kWaitingBytesMax / 8 ||
       batch->label != label || batch->vhost != vhost) {
     waiting_.push_back(
         std::make_shared<Batch>(Batch{std::string(vhost), std::move(label), source}));
     batch = waiting_.back().get();
     std::tie(batch->moved, batch->durable) = queues_of(loop_).dead_letters().begin_move(source);
-    ++batches_by_source_[source];
   }
   store_of(loop_).settle_later(source, effect);
   batch->effects.push_back(effect);
   const std::uint64_t bytes = effect.message->image_size() + kMoveOverhead;
   batch->bytes += bytes;
   waiting_bytes_ += bytes;
-  if (batch->label.reason == DiscardReason::kOverflow) overflow_bytes_ += bytes;
   is_due_ = true;
 }
 
@@ -54,13 +58,6 @@ void DiscardKeeper::add(std::string_view vhost, DiscardLabel label,
   queue::Effect effect;
   effect.message = message;
   add(vhost, std::move(label), 0, effect);
-}
-
-bool DiscardKeeper::defers_read(const QueueHost& host, queue::PageNumber page) {
-  loop_.assert_home();
-  if (!is_congested() || !batches_by_source_.contains(host.store_key())) return false;
-  deferred_reads_.emplace_back(host.id(), page);
-  return true;
 }
 
 queue::MessageRef DiscardKeeper::copy_for_publisher(const VhostView& vhost,
@@ -73,11 +70,9 @@ queue::MessageRef DiscardKeeper::copy_for_publisher(const VhostView& vhost,
 
 bool DiscardKeeper::has_room(const VhostView* vhost, std::uint64_t bytes) const {
   loop_.assert_home();
-  const CommitPoint& commit_point = journal_of(loop_).commit_point();
   return vhost != nullptr && vhost->routes->tables().discarded_queue && bytes < max_bytes_ &&
          !budget_.is_full && paging_of(loop_).has_spare_room(bytes) &&
-         std::cmp_less(bytes, budget_.disk_allowance.load()) && !commit_point.full() &&
-         commit_point.has_room(bytes);
+         disk_budget_of(loop_).has_room(queue::store::DiskUse::kOptional, bytes);
 }
 
 void DiscardKeeper::count_not_kept(std::uint64_t messages) {
@@ -100,12 +95,12 @@ queue::MessageRef DiscardKeeper::admit(const VhostView* vhost, const DiscardLabe
     copy =
         as_discarded(label.is_delayed ? *resume(message).message : message, label, loop_.wall_ms());
   const std::uint64_t bytes = copy ? queue::stored_bytes_of(*copy) : UINT64_MAX;
-  if (bytes > max_bytes_) {
+  if (bytes > max_bytes_ ||
+      !queues_of(loop_).budget().claim(queue::store::DiskUse::kOptional, *copy)) {
     count_not_kept(1);
     return nullptr;
   }
   ++budget_.kept;
-  budget_.disk_allowance -= static_cast<std::int64_t>(bytes);
   added_bytes_[*vhost->routes->tables().discarded_queue] += bytes;
   return copy;
 }
@@ -113,48 +108,47 @@ queue::MessageRef DiscardKeeper::admit(const VhostView* vhost, const DiscardLabe
 void DiscardKeeper::proceed() {
   loop_.assert_home();
   constexpr MonotonicMs kBehindPollMs = 2;
+  expected_bytes_ = 0;
   drains_.proceed();
   if (is_due_ || !waiting_.empty() || holds_publishers_) {
     is_due_ = false;
-    const bool is_behind =
-        budget_.is_behind || journal_of(loop_).commit_point().store().journal_overflows();
-    send_batches(is_behind);
+    const bool is_behind = budget_.is_behind || paging_of(loop_).is_store_behind();
+    send_batches();
     report_added();
-    if (!is_congested()) resume_reads();
     has_publisher_ &= is_behind;
-    const bool holds = has_publisher_ || overflow_bytes_ > 2 * kWindowBytes ||
-                       (waiting_bytes_ > 4 * kWindowBytes && *paging_of(loop_).thrifty());
+    const bool holds = has_publisher_ || (waiting_bytes_ > 4 * kWaitingBytesMax &&
+                                          paging_of(loop_).is_far_over_budget());
     // Paging reads the new value in the next iteration.
     is_due_ |= std::exchange(holds_publishers_, holds) != holds;
-    if (is_behind) poll_.run_by(loop_.now() + kBehindPollMs);
+    if (is_behind || !waiting_.empty()) poll_.run_by(loop_.now() + kBehindPollMs);
   }
   if (bound_) bound_->proceed();
 }
 
-void DiscardKeeper::send_batches(bool is_behind) {
+void DiscardKeeper::send_batches() {
   while (!waiting_.empty()) {
     const std::shared_ptr<Batch> batch = waiting_.front();
     const auto vhost = routes_of(loop_).find(batch->vhost);
     // Messages that cannot be kept must not wait, because their memory may be needed.
-    if ((is_behind || moving_bytes_ >= kWindowBytes) && has_room(vhost.get(), 0)) return;
+    if ((budget_.is_behind || !queues_of(loop_).budget().has_window(/*is_urgent=*/true)) &&
+        has_room(vhost.get(), 0))
+      return;
     waiting_.pop_front();
     waiting_bytes_ -= batch->bytes;
-    if (batch->label.reason == DiscardReason::kOverflow) overflow_bytes_ -= batch->bytes;
-    if (--batches_by_source_[batch->source] == 0) batches_by_source_.erase(batch->source);
     send(batch, vhost.get());
   }
 }
 
 void DiscardKeeper::send(const std::shared_ptr<Batch>& batch, const VhostView* vhost) {
-  moving_bytes_ += batch->bytes;
   JointLetter letter;
   letter.source = batch->source;
-  letter.moved = [batch] {
-    if (--batch->unmoved == 0) batch->moved();
+  letter.moved = [batch, recorded = queues_of(loop_).dead_letters().begin_recording()] {
+    if (--batch->unmoved > 0) return;
+    recorded();
+    batch->moved();
   };
   letter.durable = [this, batch] {
     if (--batch->not_durable > 0) return;
-    moving_bytes_ -= batch->bytes;
     is_due_ = true;
     batch->durable();
   };
@@ -172,21 +166,6 @@ void DiscardKeeper::send(const std::shared_ptr<Batch>& batch, const VhostView* v
   }
   letter.moved();
   letter.durable();
-}
-
-void DiscardKeeper::resume_reads() {
-  for (const auto& [id, page] : std::exchange(deferred_reads_, {})) {
-    QueueHost* host = queues_of(loop_).find(id);
-    if (host == nullptr) continue;
-    if (host->core().find_page(page) != nullptr) {
-      store_of(loop_).page_in(host->store_key(), page);
-      continue;
-    }
-    // The page is gone, but the queue still waits for an answer.
-    EffectsLease effects(loop_);
-    host->core().page_loaded(page, {}, loop_.now(), effects.get());
-    host->store_answered(*effects);
-  }
 }
 
 // This mail follows the messages themselves.

@@ -26,8 +26,7 @@ struct VhostView;
 // Brings the messages that a loop discards to the queue leveret.discarded of their vhost.
 //
 // A stored message moves as a dead letter does, with one record, so a crash leaves it in its old
-// queue or among the kept ones. Messages wait in a list, and only a few megabytes are copied at a
-// time. While that list is long, the page reads and the publishers that fill it are slowed down.
+// queue or among the kept ones. Messages wait in a list for the LoopBudget's window.
 //
 // Home loop: the one given. Its HomeQueues creates the keeper when keeping is first turned on.
 class DiscardKeeper {
@@ -42,13 +41,13 @@ class DiscardKeeper {
 
   // These three may be called in the middle of a queue's command.
 
+  // Returns false if the list is too long. Otherwise the message counts until the next add().
+  bool expect(const queue::Message& message);
   // Takes effect.message. If that is `appended`, the keeper settles it in the queue `source`.
   void add(std::string_view vhost, DiscardLabel label, queue::store::QueueKey source,
            const queue::Effect& effect);
   // For a message that no queue has to settle.
   void add(std::string_view vhost, DiscardLabel label, const queue::MessageRef& message);
-  // For a kPageIn. True: the keeper has the page read later.
-  bool defers_read(const QueueHost& host, queue::PageNumber page);
 
   // Returns a copy that the caller must publish to RouteTables::discarded_queue at once. Null: the
   // message cannot be kept.
@@ -57,7 +56,7 @@ class DiscardKeeper {
 
   // Whether the vhost has its queue, and memory and disk have room for that many bytes.
   bool has_room(const VhostView* vhost, std::uint64_t bytes) const;
-  bool is_congested() const { return waiting_bytes_ > kWindowBytes; }
+  bool is_congested() const { return waiting_bytes_ > kWaitingBytesMax; }
   void count_not_kept(std::uint64_t messages);
 
   // Call it in each loop iteration, outside the commands of queues.
@@ -67,8 +66,10 @@ class DiscardKeeper {
   bool holds_publishers() const { return holds_publishers_; }
 
  private:
-  // The memory for messages that are copied but not durable yet.
-  static constexpr std::uint64_t kWindowBytes = std::uint64_t{2} << 20;
+  // The memory that a move takes besides the message, roughly.
+  static constexpr std::uint64_t kMoveOverhead = 1024;
+  // With more in the list, queues hold on to the messages that they discard.
+  static constexpr std::uint64_t kWaitingBytesMax = std::uint64_t{2} << 20;
 
   // Consecutive messages with the same label.
   struct Batch {
@@ -87,9 +88,8 @@ class DiscardKeeper {
   // Counts the message as kept, or as not kept. In that case it returns null.
   queue::MessageRef admit(const VhostView* vhost, const DiscardLabel& label,
                           const queue::Message& message);
-  void send_batches(bool is_behind);
+  void send_batches();
   void send(const std::shared_ptr<Batch>& batch, const VhostView* vhost);
-  void resume_reads();
   void report_added();
 
   Loop& loop_;
@@ -99,11 +99,8 @@ class DiscardKeeper {
   DeadlineTimer poll_{loop_, [] {}};   // causes a loop iteration
   std::uint64_t max_bytes_ = 0;
   std::deque<std::shared_ptr<Batch>> waiting_;
-  std::map<queue::store::QueueKey, std::size_t> batches_by_source_;  // of waiting_
   std::uint64_t waiting_bytes_ = 0;
-  std::uint64_t overflow_bytes_ = 0;  // the part of waiting_bytes_ that publishers have caused
-  std::uint64_t moving_bytes_ = 0;
-  std::vector<std::pair<QueueId, queue::PageNumber>> deferred_reads_;
+  std::uint64_t expected_bytes_ = 0;
   std::map<QueueId, std::uint64_t> added_bytes_;  // not yet reported to the bound
   MonotonicMs next_warning_at_ = 0;
   bool has_publisher_ = false;  // copy_for_publisher() was called since the bound last kept up

@@ -41,9 +41,11 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
     if (QueueHost* host = find(mail.queue)) host->grant_credit(mail.consumer, mail.grant);
   });
   loop.at(Step::kDeliver, [this] {
+    budget_.resume_queues();
     deliver();
     waiting_queues_.admit();
     if (keeper_) keeper_->proceed();
+    budget_.close_claims();
   });
   loop.at(Step::kCloseQueues, [this] {
     for_each([](QueueHost& host) {
@@ -53,7 +55,8 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
     });
   });
   loop.busy_while([this] {
-    return may_deliver() || waiting_queues_.is_due() || (keeper_ && keeper_->is_due());
+    return may_deliver() || budget_.is_due() || waiting_queues_.is_due() ||
+           (keeper_ && keeper_->is_due());
   });
 }
 

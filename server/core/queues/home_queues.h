@@ -9,6 +9,8 @@
 
 #include "server/core/queues/dead_letter.h"
 #include "server/core/queues/duplicate_confirms.h"
+#include "server/core/queues/loop_budget.h"
+#include "server/core/queues/page_reads.h"
 #include "server/core/queues/queue_host.h"
 #include "server/core/queues/waiting_queues.h"
 #include "server/runtime/loop/loop.h"
@@ -71,6 +73,8 @@ class HomeQueues {
   }
   // The sums of what QueueHost::report() has collected on this loop, deleted queues included.
   TotalsByType& totals() { return totals_; }
+  LoopBudget& budget() { return budget_; }
+  PageReads& page_reads() { return page_reads_; }
   DeadLetters& dead_letters() { return dead_letters_; }
   WaitingQueues& waiting_queues() { return waiting_queues_; }
   DuplicateConfirms& duplicate_confirms() { return duplicate_confirms_; }
@@ -128,6 +132,8 @@ class HomeQueues {
   Loop& loop_;
   const OnIdle on_idle_;
   QueueWatcher* const watcher_;
+  LoopBudget budget_{loop_};
+  PageReads page_reads_{loop_};
   DeadLetters dead_letters_;
   WaitingQueues waiting_queues_{loop_};
   DuplicateConfirms duplicate_confirms_{loop_};

@@ -306,6 +306,7 @@ void write_letter(Loop& loop, const Joint& joint, queue::store::QueueStore::Key 
 
 void LetterOutcome::note(const QueueHost& host, bool accepted) {
   offered = true;
+  if (LoopBudget::has_target_backlog(host)) backlog_in = host.id();
   if (accepted) return;
   const config::QueueSettings& settings = host.settings();
   refused |=

@@ -41,9 +41,12 @@ std::uint64_t publish_jointly(Loop& loop, const JointPublish& publish,
 // What the queues of a dead letter or a delayed message have done with it.
 struct LetterOutcome {
   // Notes the result of a publish to that queue.
+  std::optional<QueueId> backlog_in;  // see LoopBudget::has_target_backlog()
+
   void note(const QueueHost& host, bool accepted);
   void operator|=(const LetterOutcome& other) {
     offered |= other.offered;
+    if (other.backlog_in) backlog_in = other.backlog_in;
     refused |= other.refused;
     cycle |= other.cycle;
   }

@@ -1,6 +1,7 @@
 #include "server/core/queues/paging.h"
 
 #include <algorithm>
+#include <numeric>
 #include <vector>
 
 #include "queue/memory_count.h"
@@ -34,7 +35,10 @@ constexpr MonotonicMs kInVainMost = 200;
 
 }  // namespace
 
-Paging::Paging(Loop& loop) : loop_(loop) {
+Paging::Paging(Loop& loop)
+    : loop_(loop),
+      signals_(loop.index() == 0 ? std::make_shared<Signals>()
+                                 : paging_of(loop.loops().at(0)).signals_) {
   loop.at(Step::kPageOut, [this] {
     page_out();
     page_out_unconsumed();
@@ -47,6 +51,10 @@ void Paging::set_plan(const MemoryPlan& plan) {
   plan_ = plan;
   streams_of(loop_).budget =
       std::clamp<std::uint64_t>(plan.paging_budget / 16, 512U << 10, 8U << 20);
+  streams_of(loop_).has_memory = [this] {
+    measure();
+    return used() < plan_.read_budget;
+  };
 }
 
 void Paging::set_alarm(bool any, bool memory_low) {
@@ -55,27 +63,86 @@ void Paging::set_alarm(bool any, bool memory_low) {
   memory_low_ = memory_low;
 }
 
+void Paging::measure() {
+  loop_.assert_home();
+  measured_ = static_cast<std::uint64_t>(std::max<std::int64_t>(queue::MemoryCount::total(), 0));
+}
+
+std::uint64_t Paging::used() const {
+  return measured_ + queue::MemoryClaim::used(queue::MemoryPool::kBudget);
+}
+
+std::uint64_t Paging::budget() const {
+  // What else takes memory is not known, but messages can make room for it.
+  return memory_low_ ? plan_.paging_budget / 2 : plan_.paging_budget;
+}
+
+bool Paging::may_read_ahead(std::uint64_t bytes) const {
+  loop_.assert_home();
+  // If no pages can be written, the page would be the first thing to leave memory again.
+  return used() + bytes <= budget() + (alarm_ ? 0 : budget() / kBudgetPart);
+}
+
+std::shared_ptr<const queue::MemoryClaim> Paging::claim_read(std::uint64_t bytes,
+                                                             bool is_awaited) const {
+  loop_.assert_home();
+  using queue::MemoryClaim;
+  using enum queue::MemoryPool;
+  const auto claim = [bytes](queue::MemoryPool pool, std::uint64_t room) {
+    if (MemoryClaim::used(pool) + bytes > room) return std::shared_ptr<const MemoryClaim>();
+    auto claimed = std::make_shared<const MemoryClaim>(pool, bytes);
+    // Another loop may have been faster.
+    if (MemoryClaim::used(pool) > room) claimed.reset();
+    return claimed;
+  };
+  const std::uint64_t limit =
+      is_awaited ? plan_.read_budget : std::midpoint(plan_.delivery_budget, plan_.read_budget);
+  if (auto claimed = claim(kBudget, limit - std::min(limit, measured_))) return claimed;
+  if (bytes > plan_.read_reserve / 4)
+    return is_awaited || used() < limit ? claim(kLargeReserve, bytes) : nullptr;
+  return claim(kReserve, is_awaited ? plan_.read_reserve : plan_.read_reserve / 4);
+}
+
+void Paging::note_starving() {
+  loop_.assert_home();
+  signals_->starving_until = loop_.now() + kInVainMost;
+}
+
+void Paging::wake_other_loops() {
+  if (loop_.now() < signals_->next_wake_up) return;
+  signals_->next_wake_up = loop_.now() + kInVainLeast;
+  for (std::uint16_t i = 0; i < loop_.loops().count(); ++i) {
+    if (i != loop_.index()) loop_.loops().at(i).wake();
+  }
+}
+
 void Paging::page_out() {
   if (loop_.now() - paged_at_ < kPageOutInterval && !holds_publishers_) return;
   paged_at_ = loop_.now();
-  const auto held =
-      static_cast<std::uint64_t>(std::max<std::int64_t>(queue::MemoryCount::total(), 0));
-  // What else takes memory is not known, but messages can make room for it.
-  const std::uint64_t budget = memory_low_ ? plan_.paging_budget / 2 : plan_.paging_budget;
-  const bool far_over = held > budget + budget / 4;
-  thrifty_ = far_over;
+  measure();
+  const std::uint64_t held = used();
+  const std::uint64_t allowed = budget();
+  is_far_over_ = held > allowed + allowed / 4;
   hold_deliveries(held > plan_.delivery_budget ||
                   (memory_low_ && held > plan_.delivery_budget / 2) ||
                   (holds_deliveries_ && held > plan_.delivery_budget / kBudgetPart * 7));
-  const DiscardKeeper* keeper = queues_of(loop_).keeper();
-  const bool overflows = journal_of(loop_).commit_point().store().journal_overflows() ||
-                         streams_of(loop_).is_behind() ||
-                         (keeper != nullptr && keeper->holds_publishers());
-  if (store_of(loop_).pages_being_written() > 0) return hold_publishers(overflows || far_over);
-  hold_publishers(overflows);
-  if (held <= budget / 2) smaller_pages_ = 0;
-  if (held <= budget || loop_.now() < look_again_at_) return;
-  page_out_largest(std::min(held - budget + budget / kBudgetPart, kPageOutMost));
+  is_store_behind_ = journal_of(loop_).commit_point().store().journal_overflows() ||
+
+                     (is_far_over_ && disk_budget_of(loop_).writes_pages());
+  HomeQueues& queues = queues_of(loop_);
+  if (queues.budget().holds_publishers())
+    signals_->crowded_until = loop_.now() + 2 * kPageOutInterval;
+  hold_publishers(is_store_behind_ || streams_of(loop_).is_behind() ||
+                  loop_.now() < signals_->crowded_until ||
+                  (queues.keeper() != nullptr && queues.keeper()->holds_publishers()));
+  // Other loops may end these.
+  if (holds_publishers_ || holds_deliveries_)
+    poll_.run_by(loop_.now() + (holds_publishers_ ? kPageOutInterval : kInVainMost));
+  if (is_far_over_) wake_other_loops();
+  if (store_of(loop_).pages_being_written() > 0) return;
+  if (held <= allowed / 2) smaller_pages_ = 0;
+  if (held <= allowed || loop_.now() < look_again_at_) return;
+  page_out_largest(std::min(held - allowed + allowed / kBudgetPart, kPageOutMost));
 }
 
 void Paging::page_out_largest(std::uint64_t wanted) {
@@ -83,6 +150,11 @@ void Paging::page_out_largest(std::uint64_t wanted) {
   queue::PageSizes sizes = plan_.pages;
   sizes.page_bytes >>= smaller_pages_;
   sizes.keep_bytes >>= smaller_pages_;
+  if (is_far_over_) sizes.pressure = queue::Pressure::kHigh;
+  if (loop_.now() < signals_->starving_until) sizes.pressure = queue::Pressure::kStarving;
+  const std::uint64_t room = disk_budget_of(loop_).room_for_pages();
+  sizes.may_write = room > 0;
+  if (sizes.may_write) wanted = std::min(wanted, room);
   std::uint64_t left = wanted;
   std::vector<std::pair<std::uint64_t, QueueHost*>> largest;
   std::uint64_t backlogs = 0;
@@ -141,12 +213,13 @@ void Paging::page_out_unconsumed() {
   if (std::exchange(writes_backlog_, false) && on_release_) on_release_();
   if (alarm_ || loop_.now() < unconsumed_again_at_) unconsumed_.clear();
   if (unconsumed_.empty()) return;
-  std::uint64_t left = kPageOutMost;
+  const std::uint64_t most = std::min(kPageOutMost, disk_budget_of(loop_).room_for_pages());
+  std::uint64_t left = most;
   for (const QueueId& id : std::exchange(unconsumed_, {})) {
     QueueHost* host = queues_of(loop_).find(id);
     if (host != nullptr && !host->lags()) left -= host->page_out(left, plan_.pages);
   }
-  writes_backlog_ = left < kPageOutMost;
+  writes_backlog_ = left < most;
   if (!writes_backlog_) unconsumed_again_at_ = loop_.now() + kInVainLeast;
 }
 

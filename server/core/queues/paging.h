@@ -1,11 +1,14 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <utility>
 #include <vector>
 
+#include "server/runtime/loop/deadline_timer.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/memory_plan.h"
 
@@ -22,6 +25,7 @@ class Paging {
   explicit Paging(Loop& loop);
 
   void set_plan(const MemoryPlan& plan);
+  const MemoryPlan& plan() const { return plan_; }
   // `any`: a memory or disk alarm is on.
   void set_alarm(bool any, bool memory_low);
   bool has_memory_alarm() const { return memory_low_; }
@@ -31,6 +35,8 @@ class Paging {
   // Publishers send faster than the disk takes what memory cannot hold, or than the journal gets
   // shorter: they are not read.
   bool holds_publishers() const { return holds_publishers_; }
+  // The part of that which also holds back the messages that the broker moves itself.
+  bool is_store_behind() const { return is_store_behind_; }
   // Memory is short although queues have moved to the disk what they could: a consumer that has
   // much unacknowledged gets nothing until it acknowledges some of it, or memory is there again.
   bool holds_deliveries() const { return holds_deliveries_; }
@@ -44,11 +50,30 @@ class Paging {
         static_cast<std::uint64_t>(std::max<std::int64_t>(queue::Message::bytes_alive(), 0));
     return !alarm_ && alive + bytes < plan_.watermark / 4 * 3;
   }
-  // For QueueOptions.
-  const bool* thrifty() const { return &thrifty_; }
+  // Updates the total that the next two functions use. Otherwise it is up to 2 ms old.
+  void measure();
+  // Reading ahead stays far below the memory at which publishers are held.
+  bool may_read_ahead(std::uint64_t bytes) const;
+  // Null: there is no memory for a read of that size now. `is_awaited`: a client waits for it.
+  std::shared_ptr<const queue::MemoryClaim> claim_read(std::uint64_t bytes, bool is_awaited) const;
+  // Reads have been waiting for a while. All loops then give up whatever they can.
+  void note_starving();
+  bool is_far_over_budget() const { return is_far_over_; }
   const queue::PageSizes& page_sizes() const { return plan_.pages; }
 
  private:
+  // What the loops tell each other. All three are times.
+  struct Signals {
+    std::atomic<MonotonicMs> starving_until{0};
+    std::atomic<MonotonicMs> crowded_until{0};  // see LoopBudget::holds_publishers()
+    std::atomic<MonotonicMs> next_wake_up{0};
+  };
+
+  std::uint64_t budget() const;
+  // With the claims.
+  std::uint64_t used() const;
+  // An idle loop may have the queues that should be paged out.
+  void wake_other_loops();
   void page_out();
   // Takes at least so many bytes out of memory, if queues have them.
   void page_out_largest(std::uint64_t wanted);
@@ -62,6 +87,8 @@ class Paging {
   void free_space();
 
   Loop& loop_;
+  const std::shared_ptr<Signals> signals_;
+  DeadlineTimer poll_{loop_, [] {}};  // causes a loop iteration
   MemoryPlan plan_;
   std::function<void()> on_release_;
   bool alarm_ = false;
@@ -71,7 +98,9 @@ class Paging {
   bool writes_backlog_ = false;
   std::vector<QueueId> unconsumed_;      // from note_unconsumed()
   MonotonicMs unconsumed_again_at_ = 0;  // after an attempt that moved nothing
-  bool thrifty_ = false;
+  bool is_far_over_ = false;
+  bool is_store_behind_ = false;
+  std::uint64_t measured_ = 0;     // MemoryCount::total()
   int smaller_pages_ = 0;          // times that their sizes were halved for want of large queues
   bool free_timer_runs_ = false;   // free_space() waits for it
   MonotonicMs paged_at_ = 0;       // when page_out() looked last

@@ -29,12 +29,11 @@ namespace leveret::server {
 QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSettings& settings)
     : loop_(loop),
       identity_(std::move(identity)),
-      core_(
-          {identity_.durable && identity_.store_id != 0, identity_.auto_delete,
-           StreamHost::core_settings(settings), store_of(loop).journal_file(),
-           paging_of(loop).page_sizes(), paging_of(loop).thrifty(), &queues_of(loop).field_reader(),
-           &queues_of(loop).dead_letters().space(), store_of(loop).page_reader()},
-          loop.now()),
+      core_({identity_.durable && identity_.store_id != 0, identity_.auto_delete,
+             StreamHost::core_settings(settings), store_of(loop).journal_file(),
+             paging_of(loop).page_sizes(), &queues_of(loop).field_reader(),
+             &queues_of(loop).budget(), store_of(loop).page_reader()},
+            loop.now()),
       statistics_(loop.now()),
       gets_(loop, *this),
       timer_(loop, [this] { on_timer(); }) {
@@ -255,12 +254,19 @@ void QueueHost::resume_deliveries() {
   queues_of(loop_).mark_dirty(*this);
 }
 
+bool QueueHost::is_awaited() const {
+  loop_.assert_home();
+  return stream_ || core_.consumers().any_ready() || !gets_.empty() || is_draining();
+}
+
 std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
   loop_.assert_home();
   // A page that was read for a client must stay in memory until that client has got its messages.
   constexpr MonotonicMs kInUseMs = 1000;
-  const bool in_use = stream_ || dispatcher_->has_consumers() || !gets_.empty() || is_draining() ||
-                      loop_.now() - statistics_.delivered_at() < kInUseMs;
+  const bool in_use =
+      is_awaited() ||
+      (dispatcher_->has_consumers() && sizes.pressure != queue::Pressure::kStarving) ||
+      loop_.now() - statistics_.delivered_at() < kInUseMs;
   if (in_use) sizes.keep_bytes = std::max<std::uint64_t>(sizes.keep_bytes, 1);
   EffectsLease effects(loop_);
   const std::uint64_t taken = core_.page_out(bytes, sizes, effects.get());
@@ -370,7 +376,7 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
 
 void QueueHost::on_timer() {
   if (queues_of(loop_).is_frozen()) return;
-  if (core_.awaits_disk()) queues_of(loop_).mark_dirty(*this);
+  if (core_.held_deaths() != nullptr) queues_of(loop_).mark_dirty(*this);
   EffectsLease effects(loop_);
   core_.on_timer(loop_.now(), effects.get());
   execute(*effects);
@@ -417,9 +423,7 @@ void QueueHost::execute(queue::Effects& effects) {
         store_of(loop_).page_out(store_key_, effect.page);
         break;
       case queue::Effect::Kind::kPageIn:
-        if (DiscardKeeper* keeper = queues_of(loop_).keeper();
-            keeper == nullptr || !keeper->defers_read(*this, effect.page))
-          store_of(loop_).page_in(store_key_, effect.page);
+        queues_of(loop_).page_reads().request(*this, effect.page);
         break;
       case queue::Effect::Kind::kPageGone:
         store_of(loop_).page_gone(store_key_);
@@ -450,7 +454,10 @@ void QueueHost::execute(queue::Effects& effects) {
 }
 
 void QueueHost::schedule_timer() {
-  if (const std::optional<MonotonicMs> deadline = core_.next_deadline()) timer_.run_by(*deadline);
+  const std::optional<MonotonicMs> deadline = core_.next_deadline();
+  if (!deadline) return;
+  timer_.run_by(*deadline);
+  if (core_.held_deaths() != nullptr) queues_of(loop_).budget().note_held(*this);
 }
 
 std::optional<protocol::AmqpError> QueueHost::refuse_delete(bool if_unused, bool if_empty) const {

@@ -178,11 +178,17 @@ class QueueHost final : public queue::store::StoredQueue {
   queue::MessageQueue& core() override { return core_; }
   void store_answered(queue::Effects& effects) override;
   std::uint64_t bytes_in_memory() const { return core_.bytes_in_memory(); }
+  std::uint64_t backlog_bytes() const { return core_.backlog_bytes(); }
+  // Whether somebody would take a message now, if it were in memory.
+  bool is_awaited() const;
   // Moves about `bytes` of ready messages to the disk, and returns how many bytes it moved.
   std::uint64_t page_out(std::uint64_t bytes, queue::PageSizes sizes);
   // For a clean shutdown, after the last delivery. Messages that were never delivered will not be
   // flagged as redelivered after the restart. A stream also saves its consumers' offsets.
   void unmark_rest();
+
+  // Does what is due in the core, and lets its held dead letters try again.
+  void on_timer();
 
   // For HomeQueues, which pumps the dirty queues.
 
@@ -214,7 +220,6 @@ class QueueHost final : public queue::store::StoredQueue {
   bool enqueue(const queue::Message& message, Command command);
   bool publish_delayed(const queue::Message& message);
   void schedule_timer();
-  void on_timer();
 
   Loop& loop_;
   const QueueIdentity identity_;

@@ -45,6 +45,10 @@ void StreamHost::start() {
 
 void StreamHost::append(const queue::Effect& delivery) {
   loop_.assert_home();
+  // Each stream of a fan-out makes its own copy, so they take turns with a large message.
+  constexpr std::size_t kLargeBytes = std::size_t{128} * 1024;
+  if (delivery.message->image_size() > kLargeBytes && streams_of(loop_).is_behind()) [[unlikely]]
+    return await_turn(delivery.seq);
   if (!commit_scheduled_) schedule_commit();
   const std::uint64_t seq = delivery.seq.value;
   if (unacked_.empty() || unacked_.back().end != seq) unacked_.push_back({seq, seq});
@@ -53,6 +57,20 @@ void StreamHost::append(const queue::Effect& delivery) {
   if (seq > stored_seq_)
     log_->append(*delivery.message, seq, delivery.published_at + wall_minus_monotonic_);
   if (log_->is_full()) host_.core().pause_consumer(log_consumer_);
+}
+
+void StreamHost::await_turn(MessageSeq seq) {
+  host_.core().pause_consumer(log_consumer_);
+  host_.core().undeliver(seq);
+  schedule_tick();
+  if (std::exchange(awaits_turn_, true)) return;
+  streams_of(loop_).waiting.emplace_back([&loop = loop_, id = host_.id()] {
+    QueueHost* host = queues_of(loop).find(id);
+    if (host == nullptr) return;
+    host->stream()->awaits_turn_ = false;
+    host->core().resume_consumer(host->stream()->log_consumer_);
+    queues_of(loop).mark_dirty(*host);
+  });
 }
 
 // A dirty queue is pumped after this loop iteration's publishes and before its journal write. So
@@ -87,6 +105,9 @@ void StreamHost::ack_stored(std::uint64_t seq) {
     host_.core().ack(MessageSeq(oldest.begin), &effects);
     if (++oldest.begin == oldest.end) unacked_.pop_front();
     if (effects.size() >= kEffectsPerBatch) host_.store_answered(effects);
+  }
+  if (auto& shared = streams_of(loop_); !shared.waiting.empty() && !shared.is_behind()) {
+    for (const auto& resume : std::exchange(shared.waiting, {})) resume();
   }
   host_.core().resume_consumer(log_consumer_);
   host_.store_answered(effects);

@@ -68,6 +68,8 @@ class StreamHost {
   // The number of messages that wait in the core.
   std::uint64_t not_yet_appended() const;
   void schedule_commit();
+  // Gives the message back to the core until the other streams of the loop have caught up.
+  void await_turn(MessageSeq seq);
   // Acknowledges the messages up to and including `seq`, which are now in segment files.
   void ack_stored(std::uint64_t seq);
   void tick();
@@ -85,6 +87,7 @@ class StreamHost {
   std::deque<SeqRange> unacked_;  // The core's deliveries to the log, oldest first.
   std::uint64_t stored_seq_ = 0;
   std::int64_t wall_minus_monotonic_ = 0;  // In milliseconds.
+  bool awaits_turn_ = false;
   bool commit_scheduled_ = false;
   bool tick_scheduled_ = false;
 };

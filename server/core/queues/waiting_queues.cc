@@ -111,7 +111,7 @@ void WaitingQueues::admit_batch(Line& line, QueueHost& waiting, QueueHost& targe
 
 std::uint64_t WaitingQueues::admit_first(Line& line, QueueHost& waiting, QueueHost& target) {
   queue::MessageQueue& core = waiting.core();
-  if (!target.core().admits_waiting(line.first_bytes) || core.awaits_disk()) return 0;
+  if (!target.core().admits_waiting(line.first_bytes) || core.held_deaths() != nullptr) return 0;
   // This keeps the first page in memory for a while.
   waiting.statistics().set_delivered_at(loop_.now());
   EffectsLease effects(loop_);

@@ -96,7 +96,8 @@ bool QueueDiagnosis::is(std::string_view what) const {
                                 settings_.expected_discards[index_of(DiscardReason::kOverflow)];
     return is_full() && !is_ring_buffer;
   }
-  if (what == "undeliverable") return depth_.dead > 0 || depth_.awaits_disk;
+  if (what == "undeliverable")
+    return (depth_.dead > 0 && !depth_.is_forwarding) || depth_.awaits_disk;
   if (what == "paused") return settings_.paused;
   if (what == "stuck") return depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs;
   if (what == "redelivers")

@@ -14,6 +14,7 @@ constexpr std::uint64_t kPagingPartMost = 2;  // of a budget that is configured
 // At a restart an entry of a fan-out takes about six times the memory that it takes in the journal.
 constexpr std::uint64_t kJournalPart = 6;
 constexpr std::uint64_t kGatherPart = 8;
+constexpr std::uint64_t kReadPart = 8;
 constexpr std::uint64_t kOutputPart = 4;
 // Of all the memory: a large message is in it once while it comes, and once more while its room
 // grows.
@@ -49,6 +50,10 @@ MemoryPlan plan_memory(const config::Limits& limits, std::uint64_t available) {
   plan.paging_budget = std::max(plan.paging_budget, kPagingLeast);
   plan.delivery_budget =
       std::max({plan.paging_budget * 3 / 2, plan.watermark / kPagingPartMost, kDeliveryLeast});
+  plan.read_reserve = std::max(plan.watermark / kReadPart, kOutputLeast);
+  plan.read_budget = plan.delivery_budget + plan.read_reserve;
+  plan.moves = std::min(plan.read_reserve / 2, plan.moves);
+  plan.urgent_moves = std::min(plan.read_reserve, plan.urgent_moves);
   const queue::PageSizes most;
   plan.pages.page_bytes =
       std::clamp<std::uint64_t>(plan.paging_budget / kPagesInBudget, 64 * 1024, most.page_bytes);

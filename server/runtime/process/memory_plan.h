@@ -25,6 +25,13 @@ struct MemoryPlan {
   // With more, although queues have moved what they could, who has much unacknowledged gets no
   // more until it acknowledges. All open transactions together may not collect more.
   std::uint64_t delivery_budget = ~std::uint64_t{0};
+  // With more, pages are read only from the reserve, which keeps other consumers going.
+  std::uint64_t read_budget = ~std::uint64_t{0};
+  std::uint64_t read_reserve = 0;
+  // Dead letters, due delayed messages and kept discards that are not durable yet. The second
+  // limit is for those that a client has caused.
+  std::uint64_t moves = 16U << 20;
+  std::uint64_t urgent_moves = 128U << 20;
   // Of a queue beside the disk, and of the pages that it moves. Smaller in a small container, and
   // smaller again when many queues share the budget.
   queue::PageSizes pages;

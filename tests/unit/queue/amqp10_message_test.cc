@@ -113,7 +113,7 @@ RC_GTEST_PROP(Amqp10Message, KeepsItsBytesWhenItIsEditedAndRestored, ()) {
   queue::MessageEditor editor(*first);
   editor.replace_headers({}).int64("x-added", 7);
   const MessageRef edited = editor.build({.verified_sender = true});
-  const std::string_view image = edited->image();
+  const std::string image = edited->image();
   RC_ASSERT(!Message::restore(image.substr(0, image.size() - 1), false, 0, -1));
   RC_ASSERT(!Message::restore(image.substr(0, edited->trailer_at()), false, 0, -1));
   const MessageRef restored = Message::restore(image, false, 0, -1);

@@ -59,7 +59,7 @@ TEST(MessageRecord, CutAnywhereIsNone) {
 void touch(const Message& message) {
   std::size_t sum = 0;
   for (std::string_view part : {message.exchange(), message.routing_key(), message.properties(),
-                                message.body(), message.image()}) {
+                                message.before_body(), message.body(), message.after_body()}) {
     for (char c : part) sum += static_cast<unsigned char>(c);
   }
   EXPECT_LE(message.body_frame_at(), message.image().size());

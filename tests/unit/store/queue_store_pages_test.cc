@@ -117,8 +117,8 @@ TEST_F(QueueStoreTest, MessagesInPagesExpireInTimeAfterTheWallClockWasSetAndARes
   restart_broker();
   StoreRig::Queue& restored = rig().queue(1, with_ttl(2 * kHourMs));
   ASSERT_GT(restored.core().counts().paged, 20u);
-  // For the wall clock they are an hour old.
-  EXPECT_LE(restored.core().next_deadline(), rig().clock().now_ms() + kHourMs);
+  // The step has not made them older.
+  EXPECT_EQ(restored.core().next_deadline(), rig().clock().now_ms() + 2 * kHourMs);
 }
 
 TEST_F(QueueStoreTest, PageThatNoDescriptorIsLeftForIsReadLater) {

@@ -20,8 +20,8 @@ TEST(RecordBatch, LargeImageIsWrittenFromItsMessage) {
   bool by_reference = false;
   std::uint64_t bytes = 0;
   for (const iovec& part : batch.parts()) {
-    by_reference |= part.iov_base == large->image().data();
-    EXPECT_NE(part.iov_base, small->image().data());
+    by_reference |= part.iov_base == large->body().data();
+    EXPECT_NE(part.iov_base, small->body().data());
     bytes += part.iov_len;
   }
   EXPECT_TRUE(by_reference);
