@@ -30,6 +30,8 @@ class Contents {
     const bool first = record.offset == 0;
     const bool ended = std::exchange(ended_, record.type == RecordType::kEnd);
     if (!first && raises_format(record)) return "";
+    // A power cut has taken the header of a file that was being created, and kept a later record.
+    if (first && kind_ == FileKind::kJournal && record.type == RecordType::kFiller) return "";
     if (first != (record.type == RecordType::kFileHeader)) {
       return first ? "the file header is missing" : "a second file header";
     }
@@ -60,6 +62,7 @@ class Contents {
       case RecordType::kSynced:
       case RecordType::kClosed:
       case RecordType::kFiller:
+      case RecordType::kClock:
       case RecordType::kSaved:
         return kind_ == FileKind::kJournal;
       case RecordType::kChunk:
@@ -101,6 +104,8 @@ class Contents {
       case RecordType::kClosed:
       case RecordType::kSaved:
         return parse_place(payload, &place);
+      case RecordType::kClock:
+        return parse_clock(payload).has_value();
       case RecordType::kChunk:
       case RecordType::kEntry:
       case RecordType::kFiller:

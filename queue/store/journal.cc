@@ -19,6 +19,7 @@ constexpr std::uint64_t kNoteBytes = 40;
 constexpr int kSmallSyncs = 16;
 constexpr std::uint64_t kSmallSyncBytes = 16 * 1024;
 constexpr std::uint64_t kFillBytes = 256 * 1024;
+constexpr std::uint64_t kShrunkFileBytes = 4U << 20;
 // A file for the last of the disk: acks and marks go on, so that consumers can free space. What is
 // left beside it is for the state that has to be saved before old files go.
 constexpr std::uint64_t kLastFileBytes = 1024 * 1024;
@@ -102,7 +103,9 @@ bool Journal::prepare_next() {
     closed = closed_untold_;
     synced = synced_;
   }
-  auto created = create(number, options_.file_bytes, 0, closed, synced);
+  if (const auto space = options_.file_bytes > kShrunkFileBytes ? disk_.space() : DiskError())
+    file_bytes_ = std::clamp(space->free / 8, kShrunkFileBytes, options_.file_bytes);
+  auto created = create(number, file_bytes(), 0, closed, synced);
   const Lock lock(mutex_);
   if (!created) {
     if (!created.error().no_space()) fail(created.error());
@@ -129,17 +132,16 @@ bool Journal::has_last_room(std::uint64_t least_bytes) {
 }
 
 DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create_in_need(std::uint64_t least_bytes) {
-  auto created = create_next(options_.file_bytes, least_bytes);
+  auto created = create_next(file_bytes(), least_bytes);
   if (!created && created.error().no_space() && has_last_room(least_bytes)) {
     created = create_next(kLastFileBytes, least_bytes);
   }
   if (!created && created.error().disk_full()) {
-    const std::uint64_t file_bytes = options_.reserve_bytes / 8;
-    reserve_.lend(Reserve::For::kRecords, std::max(file_bytes, least_bytes),
-                  [&]() LV_REQUIRES(mutex_) {
-                    created = create_next(file_bytes, least_bytes);
-                    return created || !created.error().disk_full();
-                  });
+    const std::uint64_t small = options_.reserve_bytes / 8;
+    reserve_.lend(Reserve::For::kRecords, std::max(small, least_bytes), [&]() LV_REQUIRES(mutex_) {
+      created = create_next(small, least_bytes);
+      return created || !created.error().disk_full();
+    });
   }
   return created;
 }
@@ -194,10 +196,12 @@ void Journal::collect_notes() {
   for (const JournalPlace& place : closed_untold_) notes_.add_place(RecordType::kClosed, place);
   if (synced_ != synced_told_) notes_.add_place(RecordType::kSynced, synced_);
   if (saved_untold_ != 0) notes_.add_place(RecordType::kSaved, {saved_untold_, 0});
+  if (pending_clock_) notes_.add(RecordType::kClock, encode_clock(*pending_clock_));
 }
 
 std::uint64_t Journal::notes_bytes_max() const {
-  return (closed_untold_.size() + (is_format_pending_ ? 4 : 3)) * kNoteBytes;
+  return (closed_untold_.size() + (is_format_pending_ ? 4 : 3) + (pending_clock_ ? 1 : 0)) *
+         kNoteBytes;
 }
 
 DiskFailure Journal::write(RecordBatch* batch) {
@@ -225,6 +229,7 @@ DiskFailure Journal::write(RecordBatch* batch) {
   closed_untold_.clear();
   synced_told_ = synced_;
   saved_untold_ = 0;
+  pending_clock_.reset();
   is_format_pending_ = false;
   ++counters_.writes;
   counters_.records += notes_.records();
@@ -240,6 +245,13 @@ void Journal::note_synced() {
 void Journal::note_saved(std::uint32_t state) {
   const Lock lock(mutex_);
   saved_untold_ = state;
+  write_notes();
+}
+
+void Journal::note_clock(const ClockNote& note) {
+  const Lock lock(mutex_);
+  if (format_ < kSharedBodyFormat) return;
+  pending_clock_ = note;
   write_notes();
 }
 

@@ -70,6 +70,8 @@ class Journal {
   void note_synced();
   // Writes down that the saved state with this number is complete.
   void note_saved(std::uint32_t state);
+  // Does nothing below kSharedBodyFormat.
+  void note_clock(const ClockNote& note);
   // Writes down that only releases which know this format version may read the store. The note
   // precedes all later appends, and later files have that version.
   void raise_format(std::uint32_t format);
@@ -85,6 +87,10 @@ class Journal {
   bool has_next() const { return has_next_.load(std::memory_order_acquire); }
   bool prepared() const { return has_next() && reserve_.whole(); }
   Reserve& reserve() { return reserve_; }
+  // The size of new files. It shrinks as the disk fills up, so that an old file's messages still
+  // fit
+  // beside it when they have to leave.
+  std::uint64_t file_bytes() const { return file_bytes_.load(std::memory_order_relaxed); }
   // The bytes that the current file can still take.
   std::uint64_t room() const { return room_.load(std::memory_order_relaxed); }
 
@@ -192,6 +198,7 @@ class Journal {
   JournalPlace synced_ LV_GUARDED_BY(mutex_);
   JournalPlace synced_told_ LV_GUARDED_BY(mutex_);
   std::uint32_t saved_untold_ LV_GUARDED_BY(mutex_) = 0;
+  std::optional<ClockNote> pending_clock_ LV_GUARDED_BY(mutex_);
   bool is_format_pending_ LV_GUARDED_BY(mutex_) = false;
   int small_syncs_ LV_GUARDED_BY(mutex_) = 0;  // in a row
   RecordBatch notes_ LV_GUARDED_BY(mutex_);
@@ -205,6 +212,7 @@ class Journal {
   std::atomic<std::uint32_t> format_{options_.format};
   std::atomic<bool> has_next_{false};
   std::atomic<std::uint64_t> room_{0};
+  std::atomic<std::uint64_t> file_bytes_{options_.file_bytes};
   std::atomic<std::uint32_t> current_number_{0};
   std::atomic<JournalPosition> written_{0};
   std::atomic<JournalPosition> durable_{0};

@@ -9,15 +9,8 @@
 #include "queue/selection/retry_waits.h"
 
 namespace leveret::queue::store {
-namespace {
 
-// When the two clocks differ by so much more or less than before, somebody has set the wall clock.
-constexpr std::int64_t kClockStepMs = 1000;
-
-}  // namespace
-
-QueueStore::QueueStore(Parts parts)
-    : parts_(std::move(parts)), wall_minus_monotonic_(parts_.wall_minus_monotonic) {
+QueueStore::QueueStore(Parts parts) : parts_(std::move(parts)) {
   begin_turn();
 }
 
@@ -25,10 +18,8 @@ QueueStore::~QueueStore() = default;
 
 void QueueStore::begin_turn() {
   journal_file_ = parts_.journal->current_file();
-  const std::int64_t difference = parts_.clock->wall_ms() - parts_.clock->now_ms();
-  if (std::abs(difference - wall_minus_monotonic_) > kClockStepMs) {
-    wall_minus_monotonic_ = difference;
-  }
+  parts_.store_clock->observe();
+  wall_minus_monotonic_ = parts_.store_clock->shift();
 }
 
 void QueueStore::count_restored(const RestoredQueue& restored) {
@@ -191,7 +182,7 @@ std::vector<MessageTarget> QueueStore::hold_record(bool* apart) {
 void QueueStore::write_held(const MessageRef& message, const std::vector<MessageTarget>& targets) {
   if (targets.empty()) return;
   MessageRecordInfo info;
-  info.published_wall_ms = parts_.clock->wall_ms();
+  info.published_wall_ms = parts_.clock->now_ms() + wall_minus_monotonic_;
   batch_.add_message(info, message, targets, {});
 }
 
@@ -212,7 +203,7 @@ void QueueStore::write_held(const MessageRef& message, const std::vector<Message
     return write_held(message, targets);
   }
   MessageRecordInfo info;
-  info.published_wall_ms = parts_.clock->wall_ms();
+  info.published_wall_ms = parts_.clock->now_ms() + wall_minus_monotonic_;
   batch_.add_message(info, message, targets, {place});
 }
 

@@ -168,7 +168,7 @@ class QueueStore {
   Record* take_from_open_record(const QueueSeq& place);
 
   const Parts parts_;
-  std::int64_t wall_minus_monotonic_;  // for what is written now
+  std::int64_t wall_minus_monotonic_ = 0;  // StoreClock::shift()
   std::uint32_t journal_file_ = 0;
   AttachedQueues queues_;
   HeldRecords held_{queues_};

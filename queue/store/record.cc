@@ -60,7 +60,7 @@ bool decode_record_header(const char* bytes, const FileName& file, std::uint64_t
   header->payload_size = get_u32(bytes + kSizeAt);
   header->type = static_cast<RecordType>(type);
   return type >= static_cast<std::uint32_t>(RecordType::kFileHeader) &&
-         type <= static_cast<std::uint32_t>(RecordType::kEntry) &&
+         type <= static_cast<std::uint32_t>(RecordType::kClock) &&
          header->payload_size <= kRecordPayloadMax;
 }
 

@@ -29,6 +29,7 @@ enum class RecordType : std::uint8_t {
   kSettleAhead = 12,  // as kSettle, by a loop that is not the queue's; that will say so, too
   kChunk = 13,        // segments of streams; see queue/stream/chunk.h
   kEntry = 14,        // the log of a replica; see server/ha/replication/README.md
+  kClock = 15,        // journal: the offset of the StoreClock
 };
 
 inline constexpr std::size_t kRecordAlignment = 8;

@@ -158,6 +158,22 @@ std::optional<ReturnNote> parse_return(const std::vector<SettleRun>& runs) {
   return note;
 }
 
+std::string encode_clock(const ClockNote& note) {
+  std::string payload(16, '\0');
+  put_u64(payload.data(), static_cast<std::uint64_t>(note.offset_ms));
+  put_u64(payload.data() + 8, static_cast<std::uint64_t>(note.time_ms));
+  return payload;
+}
+
+std::optional<ClockNote> parse_clock(std::string_view payload) {
+  if (payload.size() != 16) return std::nullopt;
+  // Thousands of years. Sums of such times do not overflow.
+  const auto is_valid = [](std::int64_t ms) { return ms / (std::int64_t{1} << 48) == 0; };
+  const ClockNote note{static_cast<std::int64_t>(get_u64(payload.data())),
+                       static_cast<std::int64_t>(get_u64(payload.data() + 8))};
+  return is_valid(note.offset_ms) && is_valid(note.time_ms) ? std::optional(note) : std::nullopt;
+}
+
 bool parse_place(std::string_view payload, JournalPlace* place) {
   if (payload.size() != 16) return false;
   *place = {get_u32(payload.data()), get_u64(payload.data() + 8)};

@@ -42,6 +42,14 @@ struct JournalPlace {
   auto operator<=>(const JournalPlace&) const = default;
 };
 
+// A reading of the StoreClock.
+struct ClockNote {
+  std::int64_t offset_ms = 0;  // from the wall clock
+  std::int64_t time_ms = 0;    // 0: unknown
+};
+std::string encode_clock(const ClockNote& note);
+std::optional<ClockNote> parse_clock(std::string_view payload);
+
 bool parse_place(std::string_view payload, JournalPlace* place);
 bool parse_settles(std::string_view payload, std::vector<SettleRun>* runs);
 // `runs`: those of one kSettle record. Returns nothing for an ordinary settlement.

@@ -14,6 +14,7 @@
 #include "queue/store/record_batch.h"
 #include "queue/store/recovery_sync.h"
 #include "queue/store/salvage.h"
+#include "queue/store/settled_ahead.h"
 #include "queue/store/unfinished.h"
 
 namespace leveret::queue::store {
@@ -54,9 +55,6 @@ class Recovery {
     return !replayed_.empty() && replayed_.front().name.number == 1;
   }
   void drop_orphans();
-  void forget_ahead(const SettleRun& run);
-  static std::uint64_t end_of(const SettleRun& run);
-  bool is_ahead(const QueueSeq& place) const;
   void apply(const RecordReader::Record& record, std::uint32_t file);
   void apply_message(const RecordReader::Record& record, std::uint32_t file);
   void settle(StoreId queue, std::uint64_t first, std::uint64_t count);
@@ -86,6 +84,7 @@ class Recovery {
   std::vector<ReplayedFile> replayed_;
   std::optional<JournalPlace> hole_;  // the last that was found
   JournalNotes notes_;
+  JournalPlace state_synced_;
   Unfinished unfinished_{disk_, notes_, options_.clean_up, &result_};
   // Messages that stand behind a hole in the journal as appended again, but not where they were
   // appended first.
@@ -96,8 +95,7 @@ class Recovery {
     JournalPlace hole;
   };
   std::vector<Orphan> orphans_;
-  // Settled by another loop, while the queue's own has not said so.
-  std::map<QueueSeq, std::uint64_t> ahead_;  // runs: the first, and the seq behind the last
+  SettledAhead ahead_;
   MessageRecord message_;
   std::vector<SettleRun> settles_;
   std::uint64_t bytes_total_ = 0;
@@ -133,7 +131,8 @@ void Recovery::load(const std::vector<FileName>& files) {
   result_.state_incomplete = loaded.incomplete;
   state_damaged_ = loaded.damaged || loaded.state.number == 0;
   state_number_ = loaded.state.number;
-  notes_.synced = loaded.state.synced;
+  notes_.synced = state_synced_ = loaded.state.synced;
+  result_.clock = loaded.state.clock;
   result_.state_number = loaded.newest;
   journal_first_ = loaded.state.journal_first;
   for (const FileName& file : files) {
@@ -218,12 +217,16 @@ void Recovery::settle(StoreId id, std::uint64_t first, std::uint64_t count) {
 
 void Recovery::apply_message(const RecordReader::Record& record, std::uint32_t file) {
   if (!parse_message_record(record.payload, &message_)) return;
+  // Other records may come from a release that followed every step of the wall clock.
+  std::int64_t& latest = result_.clock.time_ms;
+  if (latest != 0 && !message_.info.rewritten && JournalPlace{file, record.offset} >= state_synced_)
+    latest = std::max(latest, message_.info.published_wall_ms);
   for (const MessageTarget& target : message_.targets) {
     ReplayedQueue& queue = queues_[target.place.queue];
     const std::uint64_t seq = target.place.seq;
     queue.last_seq = std::max(queue.last_seq, seq);
     // Its loop had not heard yet that it is gone.
-    if (message_.info.rewritten && is_ahead(target.place)) continue;
+    if (message_.info.rewritten && ahead_.contains(target.place)) continue;
     if (target.delivered) queue.delivered_up_to = std::max(queue.delivered_up_to, seq);
     if (Page* page = queue.pages.empty() ? nullptr : page_with(queue, seq)) {
       if (!message_.info.rewritten) {
@@ -240,7 +243,7 @@ void Recovery::apply_message(const RecordReader::Record& record, std::uint32_t f
   }
   for (const QueueSeq& settled : message_.settles) {
     settle(settled.queue, settled.seq, 1);
-    forget_ahead({settled, 1});
+    ahead_.forget({settled, 1});
   }
 }
 
@@ -259,33 +262,6 @@ void Recovery::apply_return(const ReturnNote& returned) {
   }
   message->second.delivery_count = returned.delivery_count;
   queue->second.retries[returned.place.seq] = returned.retry_after_ms;
-}
-
-void Recovery::forget_ahead(const SettleRun& run) {
-  const std::uint64_t end = end_of(run);
-  auto at = ahead_.upper_bound(run.first);
-  if (at != ahead_.begin()) --at;
-  while (at != ahead_.end() && at->first < QueueSeq{run.first.queue, end}) {
-    const auto [first, behind] = *at;
-    if (first.queue != run.first.queue || behind <= run.first.seq) {
-      ++at;
-      continue;
-    }
-    at = ahead_.erase(at);
-    if (first.seq < run.first.seq) ahead_[first] = run.first.seq;
-    if (behind > end) ahead_[{first.queue, end}] = behind;
-  }
-}
-
-std::uint64_t Recovery::end_of(const SettleRun& run) {
-  return run.first.seq + std::min<std::uint64_t>(run.length, kEverything - run.first.seq);
-}
-
-bool Recovery::is_ahead(const QueueSeq& place) const {
-  const auto behind = ahead_.upper_bound(place);
-  if (behind == ahead_.begin()) return false;
-  const auto& [first, end] = *std::prev(behind);
-  return first.queue == place.queue && place.seq < end;
 }
 
 void Recovery::apply(const RecordReader::Record& record, std::uint32_t file) {
@@ -308,14 +284,14 @@ void Recovery::apply(const RecordReader::Record& record, std::uint32_t file) {
       if (const auto returned = parse_return(settles_)) return apply_return(*returned);
       for (const SettleRun& run : settles_) {
         settle(run.first.queue, run.first.seq, run.length);
-        forget_ahead(run);
+        ahead_.forget(run);
       }
       return;
     case RecordType::kSettleAhead:
       if (!parse_settles(record.payload, &settles_)) return;
       for (const SettleRun& run : settles_) {
         settle(run.first.queue, run.first.seq, run.length);
-        ahead_[run.first] = end_of(run);
+        ahead_.add(run);
       }
       return;
     case RecordType::kMark: {
@@ -323,6 +299,10 @@ void Recovery::apply(const RecordReader::Record& record, std::uint32_t file) {
       if (parse_mark(record.payload, &mark)) queues_[mark.queue].delivered_up_to = mark.up_to;
       return;
     }
+    case RecordType::kClock:
+      if (const auto clock = parse_clock(record.payload))
+        result_.clock = {clock->offset_ms, std::max(result_.clock.time_ms, clock->time_ms)};
+      return;
     case RecordType::kSynced:
     case RecordType::kClosed:
     case RecordType::kSaved:

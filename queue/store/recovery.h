@@ -16,7 +16,7 @@
 
 namespace leveret::queue::store {
 
-// What a store on the disk holds. Times of entries and pages are wall clock milliseconds.
+// What a store on the disk holds. Times of entries and pages are those of the StoreClock.
 struct Recovered {
   std::unordered_map<StoreId, RestoredQueue> queues;
   std::vector<Journal::FileInfo> journal_files;  // oldest first
@@ -25,6 +25,7 @@ struct Recovered {
   std::vector<Journal::FileInfo> to_trim;
   std::uint32_t next_journal_file = 1;
   std::uint32_t journal_format = kFirstFormat;  // see Journal::raise_format()
+  ClockNote clock;                              // the last offset, and the latest time
   std::uint32_t state_number = 0;
   bool state_incomplete = false;  // a copy is damaged or missing: a new one should be saved soon
   std::uint32_t saved_state = 0;  // the newest that is known to have been complete; 0: not known

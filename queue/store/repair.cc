@@ -148,6 +148,7 @@ DiskFailure Repair::read() {
   state_.number = loaded.newest + 1;
   state_.journal_first = recovered->next_journal_file;
   state_.format = recovered->journal_format;
+  state_.clock = recovered->clock;
 
   boost::unordered_flat_map<const Message*, std::size_t> index;
   for (auto& [id, queue] : recovered->queues) {

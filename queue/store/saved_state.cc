@@ -77,6 +77,8 @@ bool interpret(const std::map<std::uint64_t, Piece>& pieces, SavedState* state) 
       state->next_segment = get_u32(piece.payload.data() + 4);
       state->synced = {get_u32(piece.payload.data() + 8), get_u64(piece.payload.data() + 16)};
       has_start = true;
+      state->clock = parse_clock(std::string_view(piece.payload).substr(kStatePayloadBytes))
+                         .value_or(ClockNote());
       has_exact_bytes = (get_u32(piece.payload.data() + 12) & kExactPageBytes) != 0;
     } else if (piece.type == RecordType::kFileHeader) {
       check_file_header(piece.payload, FileKind::kState, &state->format);
@@ -105,7 +107,8 @@ DiskFailure save_state(Disk& disk, const SavedState& state,
   put_u32(start.data() + 8, state.synced.file);
   put_u32(start.data() + 12, kExactPageBytes);
   put_u64(start.data() + 16, state.synced.offset);
-  batch.add(RecordType::kState, {start.data(), start.size()});
+  batch.add(RecordType::kState, std::string(start.data(), start.size()) +
+                                    (state.clock.time_ms == 0 ? "" : encode_clock(state.clock)));
   for (const std::string& payload : queue_states) batch.add(RecordType::kQueueState, payload);
   batch.add(RecordType::kEnd, {});
 

@@ -24,6 +24,7 @@ struct SavedState {
   JournalPlace synced;  // the journal was on stable storage up to there
   std::vector<QueueState> queues;
   std::uint32_t format = kFirstFormat;  // what a release must know to read it and its segments
+  ClockNote clock = {};
 };
 
 // Writes the state as two files of the same content and makes them durable, then removes older

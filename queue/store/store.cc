@@ -20,12 +20,25 @@ constexpr std::uint64_t kRewritePart = 4;
 // first.
 constexpr std::uint64_t kShrinkBytes = 16u << 20;
 
+// No message was published after `now`, so none waits longer than its whole delay.
+void use_monotonic_times(RestoredQueue* queue, std::int64_t shift, MonotonicMs now) {
+  for (Entry& entry : queue->entries)
+    entry.published_at = std::min(entry.published_at - shift, now);
+  for (Page& page : queue->pages) {
+    const std::int64_t own =
+        page.published_min == kNever ? shift : std::max(shift, page.published_min - now);
+    page.location.wall_minus_monotonic = own;
+    for (MonotonicMs* time : {&page.published_min, &page.own_expiry_min}) {
+      if (*time != kNever) *time -= own;
+    }
+  }
+}
+
 }  // namespace
 
 Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
     : disk_(disk),
       clock_(clock),
-      wall_minus_monotonic_(clock.wall_ms() - clock.now_ms()),
       worker_(worker),
       options_(std::move(options)),
       segments_(disk, options_.random, options_.shared_body_bytes) {
@@ -35,19 +48,12 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
   recovered_ = std::move(*recovered);
   state_number_ = recovered_.state_number;
   gone_unsaved_ = std::move(recovered_.gone);
-  const std::int64_t shift = -wall_minus_monotonic_;
-  const auto to_monotonic = [shift](MonotonicMs at) { return at == kNever ? kNever : at + shift; };
   for (auto& [id, queue] : recovered_.queues) {
     last_id_ = std::max(last_id_, id);
-    for (Entry& entry : queue.entries) {
-      entry.published_at += shift;
+    for (const Entry& entry : queue.entries) {
       // A power cut may have kept the message, but not the note that raised the format.
-      if (!entry.message->trailer().empty()) recovered_.journal_format = kTrailerFormat;
-    }
-    for (Page& page : queue.pages) {
-      page.location.wall_minus_monotonic = wall_minus_monotonic_;
-      page.published_min = to_monotonic(page.published_min);
-      page.own_expiry_min = to_monotonic(page.own_expiry_min);
+      if (!entry.message->trailer().empty())
+        recovered_.journal_format = std::max(recovered_.journal_format, kTrailerFormat);
     }
   }
   journal_ =
@@ -56,6 +62,10 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
                                                  options_.reserve_bytes, recovered_.journal_format},
                                 recovered_.next_journal_file);
   budget_ = std::make_unique<DiskBudget>(disk_, *journal_, options_.journal_file_bytes);
+  store_clock_ =
+      std::make_unique<StoreClock>(clock, *journal_, recovered_.clock, options_.on_clock_step);
+  for (auto& [id, queue] : recovered_.queues)
+    use_monotonic_times(&queue, store_clock_->shift(), clock.now_ms());
   disk_.note_format(recovered_.journal_format);
   for (const Journal::FileInfo& file : recovered_.journal_files) journal_->adopt(file);
   saved_file_ = recovered_.next_journal_file;
@@ -100,7 +110,7 @@ void Store::visit_restored(StoreId id, const std::function<void(Entry&)>& visit)
       if (!page.alive.contains(read.seq.value)) continue;
       Entry entry{.seq = read.seq,
                   .message = std::move(read.message),
-                  .published_at = read.published_wall_ms - wall_minus_monotonic_,
+                  .published_at = read.published_wall_ms - page.location.wall_minus_monotonic,
                   .page = 1};
       visit(entry);
     }
@@ -153,7 +163,7 @@ std::unique_ptr<QueueStore> Store::make_queue_store(
   parts.worker = &worker_;
   parts.segments = &segments_;
   parts.clock = &clock_;
-  parts.wall_minus_monotonic = wall_minus_monotonic_;
+  parts.store_clock = store_clock_.get();
   parts.post = std::move(post);
   parts.segment_bytes = options_.segment_bytes;
   parts.compaction_slack_bytes = options_.compaction_slack_bytes;
@@ -199,12 +209,12 @@ void Store::shrink_journal() {
   // On a full disk each state borrows from the reserve, so it is not repeated while nothing
   // changes.
   const std::uint64_t seen = journal_->written() + (closed << 32);
-  if (shrunk_at_.exchange(seen) != seen || !budget_->is_full())
-    post_save({true, is_sparse ? SIZE_MAX : 1});
+  if (shrunk_at_.exchange(seen) != seen || !budget_->is_full()) post_save({true, is_sparse});
 }
 
 bool Store::journal_overflows() const {
   if (!save_posted_ && !saving_) return false;
+  if (is_shrinking_) return true;
   const std::int64_t length = static_cast<std::int64_t>(journal_->written()) - journal_begin_;
   return length > static_cast<std::int64_t>(options_.journal_bytes + journal_extra_ +
                                             options_.journal_file_bytes);
@@ -230,7 +240,7 @@ void Store::begin_saving(Wish wish) {
     const bool fits =
         bytes + options_.journal_file_bytes <= options_.journal_bytes + journal_extra_;
     const bool few = left <= kFilesMax + journal_extra_ / options_.journal_file_bytes;
-    if (fits && few && files.size() - left >= wish.shrink) break;
+    if (fits && few && !wish.shrink) break;
     bytes -= std::min(bytes, file.bytes);
     --left;
     retire_up_to_ = file.name.number;
@@ -238,7 +248,9 @@ void Store::begin_saving(Wish wish) {
   // All that these files hold is known to the loops when they are asked.
   closed_up_to_ = files.empty() ? 0 : files.back().name.number;
   saving_ = true;
-  is_shrinking_ = wish.shrink == 1;
+  // The messages of several files might not fit, and then none of these could go.
+  is_shrinking_ = budget_->is_short() && !files.empty();
+  if (is_shrinking_) retire_up_to_ = files.front().name.number;
   saved_file_ = current;
   // Acknowledgements stand in those files before the queue's loop hears of them. Once every loop
   // has ended a turn and begun another they are on their way to it, before it is asked.
@@ -290,6 +302,10 @@ void Store::finish_saving() {
   write_state();
   note_journal_length();
   if (!failed_) plan_compaction(use);
+  if (is_shrinking_) {
+    const std::vector<Journal::FileInfo> files = journal_->closed_files();
+    if (!files.empty() && files.front().name.number > retire_up_to_) post_save({true});
+  }
   saving_ = false;
   give_turns();
 }
@@ -346,6 +362,8 @@ void Store::write_state() {
   // A loop that wanted to sync meanwhile waits for this one to end.
   give_turns();
   saved.synced = journal_->synced();
+  if (std::max(saved.format, disk_.urgent_format_limit()) >= kSharedBodyFormat)
+    saved.clock = store_clock_->now();
   // Segments may go once no state on the disk speaks of their pages.
   const auto save = [&] { return store::save_state(disk_, saved, queue_states, options_.random); };
   const auto settle = [&]() -> DiskFailure {

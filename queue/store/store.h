@@ -51,6 +51,7 @@ class Store {
     std::function<void(const std::string&)> on_failed;
     std::function<void(const Damage&)> on_damage;             // any thread
     std::function<void(const std::string&)> on_disk_trouble;  // any thread; nothing is lost
+    StoreClock::OnStep on_clock_step = nullptr;
   };
 
   // Reads what the disk holds. Throws StoreError if it must not be touched.
@@ -58,6 +59,7 @@ class Store {
   ~Store();
 
   Journal& journal() { return *journal_; }
+  StoreClock& clock() { return *store_clock_; }
   DiskBudget& budget() { return *budget_; }
   const Segments& segments() const { return segments_; }
   std::uint64_t journal_file_bytes() const { return options_.journal_file_bytes; }
@@ -100,7 +102,7 @@ class Store {
  private:
   struct Wish {
     bool always = false;
-    std::size_t shrink = 0;  // no message is to need so many of the oldest files any more
+    bool shrink = false;  // no message is to need a closed file any more
   };
   void post_save(Wish wish);
   // On the worker:
@@ -121,9 +123,6 @@ class Store {
 
   Disk& disk_;
   const Clock& clock_;
-  // At the start. One difference for all, so that messages of one millisecond keep their order of
-  // expiry.
-  const std::int64_t wall_minus_monotonic_;
   Worker& worker_;
   const Options options_;
   Recovered recovered_ LV_GUARDED_BY(restored_mutex_);
@@ -132,6 +131,7 @@ class Store {
   Segments segments_;
   std::unique_ptr<Journal> journal_;
   std::unique_ptr<DiskBudget> budget_;
+  std::unique_ptr<StoreClock> store_clock_;
 
   std::vector<QueueStore*> loops_;
   std::vector<std::function<void(std::function<void()>)>> posts_;
@@ -147,7 +147,7 @@ class Store {
   std::atomic<std::uint64_t> journal_extra_{0};
   // What shrink_journal() has last seen of the journal.
   std::atomic<std::uint64_t> shrunk_at_{0};
-  bool is_shrinking_ = false;
+  std::atomic<bool> is_shrinking_{false};  // one file with each state, because the disk is short
   std::size_t turns_missing_ = 0;
   std::size_t states_missing_ = 0;
   std::vector<QueueStore::State> states_;

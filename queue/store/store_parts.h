@@ -8,6 +8,7 @@
 #include "queue/store/disk_budget.h"
 #include "queue/store/journal.h"
 #include "queue/store/segments.h"
+#include "queue/store/store_clock.h"
 #include "queue/store/worker.h"
 
 namespace leveret::queue::store {
@@ -19,7 +20,7 @@ struct StoreParts {
   Worker* worker = nullptr;
   Segments* segments = nullptr;  // changed on the worker only
   const Clock* clock = nullptr;
-  std::int64_t wall_minus_monotonic = 0;              // milliseconds, when the process started
+  StoreClock* store_clock = nullptr;
   std::uint64_t segment_bytes = UINT64_MAX;           // see Store::Options
   std::uint64_t compaction_slack_bytes = UINT64_MAX;  // likewise
   std::size_t state_step = SIZE_MAX;                  // likewise

@@ -128,6 +128,11 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   options.recovery.progress = queue::store::StoreProgress(
       "reading the journal", clock_,
       [](const auto& line) { log_of(LogArea::kStore).info("{}", line); });
+  options.on_clock_step = [](std::int64_t step_ms) {
+    log_of(LogArea::kStore)
+        .warn("the system clock was set {} by {} s; delays and TTLs continue unchanged",
+              step_ms > 0 ? "forward" : "back", std::abs(step_ms) / 1000);
+  };
   options.on_disk_trouble = [](const std::string& what) {
     log_of(LogArea::kStore).warn("{}; trying again later", what);
   };
@@ -153,6 +158,13 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   commit_point_ = std::make_unique<CommitPoint>(loops, *store_,
                                                 durability.mode == config::Durability::Mode::kFsync,
                                                 calls(events, replicated));
+  if (const std::int64_t behind_ms = store_->clock().behind_at_start(); behind_ms > 0) {
+    log_of(LogArea::kStore)
+        .warn(
+            "the system clock is {} s behind the stored messages, so the downtime does not count "
+            "toward their delays and TTLs; check the clock",
+            behind_ms / 1000);
+  }
   const queue::store::Recovered& found = store_->recovered();
   if (!found.damages.empty()) replicated.on_loss();
   for (const Damage& damage : found.damages) report(damage);
@@ -249,7 +261,9 @@ void RunningStore::stop() {
   worker_.reset();
   stream_reader_.reset();
   stream_writer_.reset();
-  if (!commit_point_->failed()) store_->journal().close();
+  if (commit_point_->failed()) return;
+  store_->journal().note_clock(store_->clock().now());
+  store_->journal().close();
 }
 
 void RunningStore::on_synced(std::chrono::microseconds took) {
