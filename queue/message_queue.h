@@ -184,6 +184,9 @@ class MessageQueue {
   std::vector<MessageSeq> held_seqs() const;
   // Returns nothing if the message is no longer among held_seqs().
   std::optional<HeldEntry> look_at_held(MessageSeq seq) const;
+  bool is_ready(const Entry& shown) const {
+    return paged_.locate(ready_.level_of(*shown.message), shown.seq.value).seq == shown.seq.value;
+  }
   // Drops a message that a look has shown, wherever it is now. False: it is not ready any more.
   // `moved`: another queue has a copy, so the message does not count as purged.
   bool remove(const Entry& shown, Effects* effects, bool moved = false);
@@ -213,7 +216,8 @@ class MessageQueue {
   // does not apply to the ready messages in purge(), clear_for_deletion() and purge_pages().
   void set_kept_reasons(config::DiscardReasons reasons) { kept_reasons_ = reasons; }
   bool keeps(DiscardReason reason) const { return kept_reasons_[index_of(reason)]; }
-  // Drops about `bytes` of messages, in the order of delivery.
+  // Drops about `bytes` of messages, in the order of delivery. A queue with groups drops the oldest
+  // first.
   PurgeState purge_some(Purge* purge, std::uint64_t bytes, Effects* effects);
   // Drops pages without reading them, but not the newest ones that hold `spared_bytes`.
   void purge_pages(Purge* purge, std::uint64_t spared_bytes, Effects* effects);

@@ -68,19 +68,23 @@ void MessageQueue::purge_pages(Purge* purge, std::uint64_t spared_bytes, Effects
 }
 
 PurgeState MessageQueue::purge_some(Purge* purge, std::uint64_t bytes, Effects* effects) {
-  for (std::size_t level = ready_.levels(); level-- > 0;) {
-    while (paged_.locate(level, 0).seq <= purge->last.value) {
-      if (bytes == 0) return PurgeState::kUnfinished;
-      const Entry* oldest = load_oldest(level, effects);
-      if (oldest == nullptr) return PurgeState::kAwaitsPage;
-      bytes -= std::min(bytes, memory_of(*oldest->message));
-      if (const auto entry = ready_.take(oldest->seq, oldest->message->priority())) {
-        drop(*entry, {purge->reason}, effects);
-        ++purge->count;
-      }
+  while (true) {
+    // Only groups need the order across levels, which takes a page of each level in memory.
+    std::pair<std::uint64_t, std::size_t> next{purge->last.value + 1, 0};
+    for (std::size_t level = ready_.levels(); level-- > 0;) {
+      if (ready_.size(level) > 0) next = std::min(next, {paged_.locate(level, 0).seq, level});
+      if (next.first <= purge->last.value && !settings_.group_by) break;
+    }
+    if (next.first > purge->last.value) return PurgeState::kFinished;
+    if (bytes == 0) return PurgeState::kUnfinished;
+    const Entry* oldest = load_oldest(next.second, effects);
+    if (oldest == nullptr) return PurgeState::kAwaitsPage;
+    bytes -= std::min(bytes, memory_of(*oldest->message));
+    if (const auto entry = ready_.take(oldest->seq, oldest->message->priority())) {
+      drop(*entry, {purge->reason}, effects);
+      ++purge->count;
     }
   }
-  return PurgeState::kFinished;
 }
 
 void MessageQueue::drop_unsettled(Effects* effects) {

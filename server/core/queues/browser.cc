@@ -1,7 +1,9 @@
 #include "server/core/queues/browser.h"
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
+#include <thread>
 #include <utility>
 
 #include "protocol/base/words.h"
@@ -28,6 +30,11 @@ void with_queue(Loop& home, const QueueId& id,
   });
   if (!worked)
     throw std::runtime_error("the queue was deleted meanwhile, or its messages cannot be stored");
+}
+
+void end_move(QueueHost& host) {
+  host.core().set_moving({});
+  host.count_drain(-1);
 }
 
 // A stream keeps only the image, and a copy in a queue needs what its properties mean.
@@ -175,21 +182,39 @@ void QueueBrowser::continue_at(const Bookmark& bookmark) {
   if (bookmark.in_held) held_after_ = cursor_.after;
 }
 
-void QueueBrowser::begin_move(std::span<const queue::Entry> shown) {
-  std::vector<MessageSeq> seqs;
-  seqs.reserve(shown.size());
-  for (const queue::Entry& entry : shown) seqs.push_back(entry.seq);
-  with_queue(home_, queue_, [seqs](QueueHost& host, const auto& done) {
-    host.core().set_moving(seqs);
-    done(true);
+QueueBrowser::~QueueBrowser() {
+  if (!is_moving_) return;
+  home_.post([id = queue_](Loop& home) {
+    if (QueueHost* host = queues_of(home).find(id)) end_move(*host);
   });
+}
+
+std::vector<std::size_t> QueueBrowser::begin_move(std::span<const queue::Entry> shown) {
+  std::vector<std::size_t> ready;
+  while (true) {
+    with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+      if (host.is_draining()) return done(true);
+      std::vector<MessageSeq> seqs;
+      for (std::size_t i = 0; i < shown.size(); ++i) {
+        if (!host.core().is_ready(shown[i])) continue;
+        ready.push_back(i);
+        seqs.push_back(shown[i].seq);
+      }
+      host.core().set_moving(std::move(seqs));
+      host.count_drain(1);
+      is_moving_ = true;
+      done(true);
+    });
+    if (is_moving_) return ready;
+    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+  }
 }
 
 std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown, bool moved,
                                    const std::string& user) {
   std::uint64_t removed = 0;
   with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
-    host.core().set_moving({});
+    if (std::exchange(is_moving_, false)) end_move(host);
     removed = host.remove(shown, moved, user);
     queue::store::QueueStore& store = store_of(home_);
     // Messages that are kept are settled when they arrive in the queue leveret.discarded.

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <stdexcept>
@@ -52,8 +53,10 @@ class QueueBrowser {
   Bookmark bookmark_after(const queue::Entry& shown) const;
   void continue_at(const Bookmark& bookmark);
 
-  // Call it before these are copied to another queue. It lasts until remove().
-  void begin_move(std::span<const queue::Entry> shown);
+  // Call it before these are copied to another queue. Returns the indexes of those that are still
+  // ready.
+  // No client and no other move gets a message of the queue until remove() or the destructor.
+  std::vector<std::size_t> begin_move(std::span<const queue::Entry> shown);
   // Drops those that are still ready, and returns how many once that is durable.
   std::uint64_t remove(const std::vector<queue::Entry>& shown, bool moved = false,
                        const std::string& user = "");
@@ -65,6 +68,8 @@ class QueueBrowser {
   const QueueId queue_;
   queue::Cursor cursor_;
   std::uint64_t offset_ = 0;
+  struct Move;
+  std::shared_ptr<Move> move_;                        // see begin_move()
   std::optional<std::uint64_t> stream_end_;           // at the first call
   std::optional<MessageSeq> held_after_;              // set once the ready messages are done
   std::optional<std::vector<MessageSeq>> held_left_;  // the next one is last

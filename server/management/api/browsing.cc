@@ -288,26 +288,44 @@ class Relocation {
     Target& to = target(name);
     to.matched += entries.size();
     for (std::span left(entries); !left.empty() && to.problem == nullptr;) {
-      const std::size_t arrived = dry_run_ ? left.size() : send_some(name, to, left);
-      left = left.subspan(arrived);
+      const std::size_t arrived =
+          dry_run_ ? std::exchange(left, {}).size() : send_some(name, to, &left);
       to.done += arrived;
       done_ += arrived;
     }
   }
 
-  void restore(std::span<const queue::Entry> entries) {
-    while (!entries.empty()) {
+  void restore(const std::vector<queue::Entry>& shown) {
+    for (std::vector<queue::Entry> entries = shown; !entries.empty();) {
       call_.check_time();
       check_source();
-      const std::vector<queue::Entry> restored = restoration_->restore_some(&entries);
-      if (!dry_run_ && !restored.empty()) browser_.remove(restored, /*moved=*/true);
+      if (!dry_run_) {
+        const std::vector<std::size_t> ready = browser_.begin_move(entries);
+        matched_ -= entries.size() - ready.size();
+        entries = pick(entries, ready);
+      }
+      std::span<const queue::Entry> left(entries);
+      std::vector<queue::Entry> restored;
+      if (!left.empty()) restored = restoration_->restore_some(&left);
+      if (!dry_run_) browser_.remove(restored, /*moved=*/true);
       done_ += restored.size();
+      entries.erase(entries.begin(), entries.end() - std::ssize(left));
     }
   }
 
-  // Sends the first entries, as many as may go at once. Returns how many have arrived.
+  template <typename Item>
+  static std::vector<Item> pick(const std::vector<Item>& items,
+                                const std::vector<std::size_t>& indexes) {
+    std::vector<Item> picked;
+    picked.reserve(indexes.size());
+    for (const std::size_t index : indexes) picked.push_back(items[index]);
+    return picked;
+  }
+
+  // Sends the first entries, as many as may go at once, and takes them off the list. Returns how
+  // many have arrived.
   std::size_t send_some(const std::string& name, Target& to,
-                        std::span<const queue::Entry> entries) {
+                        std::span<const queue::Entry>* entries) {
     constexpr std::size_t kBytesAtOnce = 1U << 20;
     call_.check_time();
     check_source();
@@ -315,7 +333,7 @@ class Relocation {
     std::vector<queue::MessageRef> messages;
     std::size_t footprint = 0;
     std::size_t body_bytes = 0;
-    for (const queue::Entry& entry : entries) {
+    for (const queue::Entry& entry : *entries) {
       if (footprint >= kBytesAtOnce || sender_.is_batch_full(messages.size(), body_bytes)) break;
       Sender::Origin origin{entry.message->exchange(), entry.message->routing_key()};
       if (verb_ == "redrive") {
@@ -332,13 +350,20 @@ class Relocation {
       to.problem = "accepts no messages during an alarm";
       return 0;
     }
-    if (verb_ != "copy") browser_.begin_move(entries.first(messages.size()));
-    const std::span arrived = entries.first(put_into_queue(call_.node.loops, to.id, messages));
+    std::vector arrived(entries->begin(), entries->begin() + std::ssize(messages));
+    *entries = entries->subspan(messages.size());
+    if (verb_ != "copy") {
+      // Consumers may have taken some of them since they were browsed.
+      const std::vector<std::size_t> ready = browser_.begin_move(arrived);
+      matched_ -= arrived.size() - ready.size();
+      to.matched -= arrived.size() - ready.size();
+      arrived = pick(arrived, ready);
+      messages = pick(messages, ready);
+    }
+    arrived.resize(put_into_queue(call_.node.loops, to.id, messages));
     if (arrived.size() < messages.size()) to.problem = "is full";
     if (verb_ != "copy")
-      also_consumed_ +=
-          arrived.size() -
-          browser_.remove(std::vector(arrived.begin(), arrived.end()), /*moved=*/true);
+      also_consumed_ += arrived.size() - browser_.remove(arrived, /*moved=*/true);
     return arrived.size();
   }
 

@@ -297,7 +297,7 @@ TransferResult:
   dry_run: boolean
   matched: integer The number of selected messages.
   done: integer The number that was handled, or would be in a dry run.
-  also_consumed: integer The number of moved messages that a consumer of the source queue also received.
+  also_consumed: integer The number of moved messages that expired or were dropped in the source queue during the move.
   messages_ready: integer The number of ready messages that are left in the source queue.
   destinations: [{queue: string, matched: integer, done: integer, consumers: integer, problem: string Why messages stayed in the source.}]
 MessageGroups:
