@@ -57,6 +57,8 @@ struct RouteRequest {
   bool forwarded = false;
   // Routing-slip exchanges pass the message to their alternate exchange even if a binding matches.
   bool slips_use_alternate = false;
+  // So many of the newest x-death entries can form a cycle. UINT8_MAX: all of them.
+  std::uint8_t own_deaths = 0;
   // The original sections of an AMQP 1.0 message; see protocol/amqp10/stored_form.h.
   std::string_view trailer = {};
 };

@@ -89,6 +89,9 @@ class ClientContext {
   // Whether the fixed queue also stores transient messages. Their properties do not change.
   bool stores_transient() const { return stores_transient_; }
   void set_stores_transient(bool stores) { stores_transient_ = stores; }
+  // The client is a shovel or a federation link of this or another Leveret.
+  bool is_link() const { return is_link_; }
+  void set_is_link(bool is_link) { is_link_ = is_link; }
   // MQTT's client id, for {client_id} in topic permissions. To be set before open_vhost().
   const std::string& client_id() const { return client_id_; }
   void set_client_id(std::string id) { client_id_ = std::move(id); }
@@ -159,6 +162,7 @@ class ClientContext {
   std::int64_t channels_max_ = -1;
   bool may_impersonate_ = false;
   bool stores_transient_ = false;
+  bool is_link_ = false;
   // The name for the next server-named queue. It is kept while the auth service is asked about it.
   std::string drawn_queue_name_;
 };

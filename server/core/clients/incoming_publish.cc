@@ -12,6 +12,7 @@
 #include "server/core/auth/auth_service.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/message_stamps.h"
+#include "server/core/queues/death_history.h"
 #include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
@@ -190,6 +191,15 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
     if (auto error = read_header_keys(*properties.headers, &headers_without_bcc, &rewrite))
       return error;
     if (rewrite) properties.headers = FieldTable(headers_without_bcc);
+    if (connection_.client().is_link()) [[unlikely]] {
+      parts->own_deaths = own_deaths_from_link(*properties.headers);
+      if (parts->own_deaths > 0) repeatable_ = false;
+      if (properties.headers->find(kRepublishedDeathsHeader)) {
+        headers_without_bcc = exchange::without(*properties.headers, kRepublishedDeathsHeader);
+        properties.headers = FieldTable(headers_without_bcc);
+        rewrite = true;
+      }
+    }
     headers_.assign(properties.headers->bytes());
   }
   if (properties.reply_to && *properties.reply_to == kReplyTo) {
@@ -349,8 +359,9 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
                                       "simplify the rule that the broker's log names");
   }
   const VhostView& vhost = *connection_.client().vhost();
-  if (in_transaction ||
-      !disk_budget_of(connection_.loop()).is_small(publish->message->image_size())) [[unlikely]] {
+  const bool is_large = publish->message->image_size() >= LargeInput::kBytesMin;
+  if (in_transaction || is_large) [[unlikely]] {
+    if (is_large && socket_ != nullptr) socket_->end_large_input();
     if (auto error = claim_disk(*publish->message, queues, in_transaction)) return error;
   }
   if (exchange_ != counted_exchange_) {

@@ -182,12 +182,22 @@ void QueueBrowser::continue_at(const Bookmark& bookmark) {
   if (bookmark.in_held) held_after_ = cursor_.after;
 }
 
-QueueBrowser::~QueueBrowser() {
-  if (!is_moving_) return;
-  home_.post([id = queue_](Loop& home) {
-    if (QueueHost* host = queues_of(home).find(id)) end_move(*host);
-  });
-}
+// Ends the move if an exception has skipped remove().
+struct QueueBrowser::Move {
+  Move(Loop& loop, const QueueId& id) : home(loop), queue(id) {}
+  Move(const Move&) = delete;
+  Move& operator=(const Move&) = delete;
+  ~Move() {
+    if (has_ended) return;
+    home.post([id = queue](Loop& loop) {
+      if (QueueHost* host = queues_of(loop).find(id)) end_move(*host);
+    });
+  }
+
+  Loop& home;
+  const QueueId queue;
+  bool has_ended = false;
+};
 
 std::vector<std::size_t> QueueBrowser::begin_move(std::span<const queue::Entry> shown) {
   std::vector<std::size_t> ready;
@@ -202,10 +212,10 @@ std::vector<std::size_t> QueueBrowser::begin_move(std::span<const queue::Entry> 
       }
       host.core().set_moving(std::move(seqs));
       host.count_drain(1);
-      is_moving_ = true;
+      move_ = std::make_shared<Move>(home_, queue_);
       done(true);
     });
-    if (is_moving_) return ready;
+    if (move_) return ready;
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
   }
 }
@@ -214,7 +224,10 @@ std::uint64_t QueueBrowser::remove(const std::vector<queue::Entry>& shown, bool 
                                    const std::string& user) {
   std::uint64_t removed = 0;
   with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
-    if (std::exchange(is_moving_, false)) end_move(host);
+    if (const auto move = std::exchange(move_, nullptr)) {
+      move->has_ended = true;
+      end_move(host);
+    }
     removed = host.remove(shown, moved, user);
     queue::store::QueueStore& store = store_of(home_);
     // Messages that are kept are settled when they arrive in the queue leveret.discarded.
@@ -233,7 +246,9 @@ std::size_t put_into_queue(Loops& loops, const QueueId& queue,
   std::size_t taken = 0;
   with_queue(home, queue, [&](QueueHost& host, const auto& done) {
     for (; taken < messages.size() && has_room_for(host, *messages[taken]); ++taken) {
-      const queue::MessageRef message = queue::without_verified_sender(messages[taken]);
+      queue::MessageRef message = queue::without_verified_sender(messages[taken]);
+      // Whoever moves a message publishes it again, so its earlier deaths form no cycle.
+      if (message->own_deaths() > 0) message = rebuilt(*message, {.own_deaths = 0});
       queue::store::OpenRecord record(store_of(home), message);
       const std::uint64_t last_seq = host.core().last_seq();
       const bool accepted = host.publish(message);

@@ -38,6 +38,7 @@ struct Consumer {
   std::shared_ptr<const TracedClient> client = {};
   // The consumer keeps its unacknowledged messages small, and is not paused when memory is short.
   bool limits_own_memory = false;
+  bool is_link = false;  // see ClientContext::is_link()
 };
 
 // A queue's answer to a new consumer. The other fields are valid only if there is no error.

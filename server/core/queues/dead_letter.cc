@@ -204,14 +204,14 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   if (vhost == nullptr || !vhost->routes->find_exchange(letter.exchange)) return std::nullopt;
   const queue::Message& dead = *letter.effect.message;
   queue::MessageEditor properties(dead);
-  DeathHistory history =
-      DeathHistory::after(properties, {.queue = letter.queue,
-                                       .reason = letter.effect.reason,
-                                       .exchange = dead.exchange(),
-                                       .routing_key = dead.routing_key(),
-                                       .seconds = loop_.wall_ms() / 1000,
-                                       .keep_cc = !letter.has_routing_key,
-                                       .with_last_time = !dead.trailer().empty()});
+  DeathHistory history = DeathHistory::after(properties, {.queue = letter.queue,
+                                                          .reason = letter.effect.reason,
+                                                          .exchange = dead.exchange(),
+                                                          .routing_key = dead.routing_key(),
+                                                          .seconds = loop_.wall_ms() / 1000,
+                                                          .keep_cc = !letter.has_routing_key,
+                                                          .with_last_time = !dead.trailer().empty(),
+                                                          .own_deaths = dead.own_deaths()});
   properties.headers = protocol::FieldTable(history.headers());
   const auto slip_headers = exchange::keep_slip_destination(
       *vhost->routes, {dead.exchange(), dead.routing_key(), {}, *properties.headers}, letter.key(),
@@ -223,6 +223,7 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
   exchange::RouteRequest request{letter.exchange, letter.key(), extra, *properties.headers,
                                  encoded,         dead.body(),  false, probe};
   request.trailer = dead.trailer();
+  request.own_deaths = history.own_deaths();
   Routed routed = find_targets(letter, *vhost, request);
   Route route{std::move(history), std::move(encoded), targets_, std::move(routed)};
   if (probe) {
@@ -233,10 +234,12 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
 }
 
 queue::MessageRef DeadLetters::copy(const Letter& letter, const Route& route) {
-  queue::MessageRef message = rebuilt(*letter.effect.message, {.exchange = letter.exchange,
-                                                               .routing_key = letter.key(),
-                                                               .properties = route.properties,
-                                                               .expiration_ms = -1});
+  queue::MessageRef message =
+      rebuilt(*letter.effect.message, {.exchange = letter.exchange,
+                                       .routing_key = letter.key(),
+                                       .properties = route.properties,
+                                       .expiration_ms = -1,
+                                       .own_deaths = route.history.own_deaths()});
   route.routed.update_slip(&message);
   name_responder(letter.queue, &message);
   return message;
@@ -278,6 +281,7 @@ bool DeadLetters::publish_delayed(const Letter& letter) {
                                  resumed.message->properties(),
                                  resumed.message->body()};
   request.trailer = resumed.message->trailer();
+  request.own_deaths = resumed.message->own_deaths();
   const Routed routed = find_targets(letter, *vhost, request);
   if (routed.too_costly) return true;
   routed.update_slip(&resumed.message);

@@ -113,8 +113,9 @@ class DeadLetters {
   };
   // What queues say about a letter before they get it.
   struct Answer {
-    bool any = false;   // there is one that may have it
-    bool full = false;  // there is one that has no room for it
+    bool any = false;    // there is one that may have it
+    bool full = false;   // there is one that has no room for it
+    bool cycle = false;  // there is one that it has died in
   };
 
   static std::function<void()> begin(UnderWay& stage) {
@@ -159,7 +160,7 @@ class DeadLetters {
   void ask_for_room(const Letter& letter, const Route& route);
   void publish_kept_jointly(const Letter& letter, const Route& route, std::uint64_t number);
   // Does not find the queue if it has been deleted.
-  void fail(const Letter& letter);
+  void fail(const Letter& letter, bool is_cycle = false);
   std::function<void()> begin_leaving(queue::store::QueueStore::Key source);
   // Has one record move the letter, on whichever loops its targets live.
   void publish_across_loops(const Letter& letter, JointLetter joint,

@@ -15,9 +15,9 @@
 // Dead letters that stay in their queue until they can be delivered.
 namespace leveret::server {
 
-void DeadLetters::fail(const Letter& letter) {
+void DeadLetters::fail(const Letter& letter, bool is_cycle) {
   QueueHost* source = queues_of(loop_).find(letter.queue_id);
-  if (source != nullptr) source->dead_letter_failed(letter.effect.seq);
+  if (source != nullptr) source->dead_letter_failed(letter.effect.seq, is_cycle);
 }
 
 DeadLetters::Answer DeadLetters::look_for_room(Loop& home, const Letter& letter,
@@ -25,7 +25,11 @@ DeadLetters::Answer DeadLetters::look_for_room(Loop& home, const Letter& letter,
   Answer answer;
   for (const QueueId& id : route.targets) {
     const QueueHost* host = id.loop == home.index() ? queues_of(home).find(id) : nullptr;
-    if (host == nullptr || !route.leads_to(*host)) continue;
+    if (host == nullptr) continue;
+    if (!route.leads_to(*host)) {
+      answer.cycle = true;
+      continue;
+    }
     answer.any = true;
     answer.full |= host->would_refuse(*letter.effect.message);
   }
@@ -57,7 +61,7 @@ void DeadLetters::publish_kept(const Letter& letter) {
   const bool stored = source->core().stores(*letter.effect.message);
   if (stored || has_remote(route->targets)) return ask_for_room(letter, *route);
   const Answer answer = look_for_room(loop_, letter, *route);
-  if (!answer.any || answer.full) return fail(letter);
+  if (!answer.any || answer.full) return fail(letter, answer.cycle && !answer.any);
   publish_kept_here(letter, *route);
 }
 
@@ -99,12 +103,13 @@ void DeadLetters::ask_for_room(const Letter& letter, const Route& route) {
   const auto take = [this, asked, number = moving_.begin()](const Answer& answer) {
     asked->answer.any |= answer.any;
     asked->answer.full |= answer.full;
+    asked->answer.cycle |= answer.cycle;
     if (--asked->loops_left > 0) return;
     if (asked->answer.any && !asked->answer.full) {
       return publish_kept_jointly(asked->letter, asked->route, number);
     }
     // The queue records the letter as dead before anybody who waits for it is told.
-    fail(asked->letter);
+    fail(asked->letter, asked->answer.cycle && !asked->answer.any);
     moving_.end(number);
   };
   for (const std::uint16_t index : loops) {

@@ -1,8 +1,10 @@
 #include "server/core/queues/death_history.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
+#include "queue/message_editor.h"
 #include "server/core/queues/mqtt_names.h"
 
 namespace leveret::server {
@@ -67,12 +69,24 @@ std::string counted_entry(FieldTable entry, std::int64_t count, const Death& dea
   return raised.take();
 }
 
+// Without `end`: the number of all entries.
+std::int64_t entries_before(FieldTable headers, std::optional<FieldTable> end = std::nullopt) {
+  std::int64_t count = 0;
+  for (const FieldValue& item : headers.get("x-death").items()) {
+    const auto entry = item.table();
+    if (entry && end && entry->bytes().data() == end->bytes().data()) break;
+    count += entry ? 1 : 0;
+  }
+  return count;
+}
+
 template <typename Predicate>
-bool any_cycle_queue(FieldTable headers, const Predicate& matches) {
+bool any_cycle_queue(FieldTable headers, std::uint8_t own_deaths, const Predicate& matches) {
   // Newest first: a rejection on the way round means that a client decided it.
   for (const FieldValue& item : headers.get("x-death").items()) {
     const auto entry = item.table();
     if (!entry) continue;
+    if (own_deaths != UINT8_MAX && own_deaths-- == 0) return false;
     const std::string_view queue = entry->string_or("queue");
     // In an MQTT queue the broker rejects what it cannot send, and would do so in every round.
     if (entry->string_or("reason") == "rejected" && !mqtt::is_subscriber_queue(queue)) return false;
@@ -125,6 +139,10 @@ DeathHistory DeathHistory::after(const protocol::BasicProperties& properties, co
       .string("x-last-death-reason", reason_name(death.reason));
   DeathHistory history;
   history.headers_ = headers.take();
+  // The new entry comes first. An own entry that it replaces has been counted already.
+  const bool replaces_own = replaced && entries_before(before, replaced) < death.own_deaths;
+  history.own_deaths_ = death.own_deaths;
+  if (!replaces_own && death.own_deaths < UINT8_MAX) ++history.own_deaths_;
   return history;
 }
 
@@ -137,13 +155,31 @@ std::vector<std::string_view> DeathHistory::cc_keys() const {
 }
 
 bool DeathHistory::is_cycle(std::string_view queue) const {
-  return any_cycle_queue(FieldTable(headers_),
+  return any_cycle_queue(FieldTable(headers_), own_deaths_,
                          [queue](std::string_view name) { return name == queue; });
 }
 
-std::vector<std::string_view> cycle_queues(FieldTable headers) {
+queue::MessageRef with_republished_deaths(const queue::MessageRef& message) {
+  const FieldTable headers = headers_of(*message);
+  const std::int64_t own = message->own_deaths();
+  const std::int64_t republished =
+      own == UINT8_MAX ? 0 : std::max<std::int64_t>(entries_before(headers) - own, 0);
+  if (republished == headers.integer_or(kRepublishedDeathsHeader, 0)) return message;
+  queue::MessageEditor editor(*message);
+  editor.replace_headers({kRepublishedDeathsHeader}).int64(kRepublishedDeathsHeader, republished);
+  return editor.build();
+}
+
+std::uint8_t own_deaths_from_link(FieldTable headers) {
+  const std::int64_t republished =
+      std::max<std::int64_t>(headers.integer_or(kRepublishedDeathsHeader, 0), 0);
+  return static_cast<std::uint8_t>(
+      std::clamp<std::int64_t>(entries_before(headers) - republished, 0, UINT8_MAX));
+}
+
+std::vector<std::string_view> cycle_queues(FieldTable headers, std::uint8_t own_deaths) {
   std::vector<std::string_view> names;
-  any_cycle_queue(headers, [&names](std::string_view name) {
+  any_cycle_queue(headers, own_deaths, [&names](std::string_view name) {
     names.push_back(name);
     return false;
   });

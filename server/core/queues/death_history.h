@@ -21,6 +21,7 @@ struct Death {
   bool keep_cc = true;
   // A repeated death gets the field last-time, which only AMQP 1.0 has.
   bool with_last_time = false;
+  std::uint8_t own_deaths = 0;  // Message::own_deaths() before this one
 };
 
 // The x-death header: where and why a message died, newest first, one entry for each queue and
@@ -36,14 +37,25 @@ class DeathHistory {
   // Views into headers().
   std::vector<std::string_view> cc_keys() const;
   // The message would go round without anybody having rejected it: RabbitMQ drops it.
+  // As in RabbitMQ 4, entries that a client has published do not count.
   bool is_cycle(std::string_view queue) const;
+  std::uint8_t own_deaths() const { return own_deaths_; }
 
  private:
   std::string headers_;
+  std::uint8_t own_deaths_ = 0;
 };
 
 // The queues for which DeathHistory::is_cycle() holds, as views into `headers`.
-std::vector<std::string_view> cycle_queues(protocol::FieldTable headers);
+std::vector<std::string_view> cycle_queues(protocol::FieldTable headers, std::uint8_t own_deaths);
+
+// A shovel or a federation link passes Message::own_deaths() on. All entries of x-death count,
+// apart from as many of the oldest as this header says.
+inline constexpr std::string_view kRepublishedDeathsHeader = "x-leveret-republished-deaths";
+// For a delivery to a link. Returns the message itself if it needs no such header.
+queue::MessageRef with_republished_deaths(const queue::MessageRef& message);
+// For a publish by a link.
+std::uint8_t own_deaths_from_link(protocol::FieldTable headers);
 
 std::string_view reason_name(queue::DeadLetterReason reason);
 

@@ -55,7 +55,7 @@ void probe_after_delay(Loop& loop, const VhostView& vhost, exchange::RouteReques
 std::vector<QueueId> find_only_cycles(Loop& loop, const VhostView& vhost,
                                       exchange::RouteRequest request, Routed* routed) {
   std::vector<QueueId> cycles;
-  for (const std::string_view name : cycle_queues(request.headers)) {
+  for (const std::string_view name : cycle_queues(request.headers, request.own_deaths)) {
     if (const auto id = vhost.routes->find_queue(name)) cycles.push_back(*id);
   }
   if (cycles.empty()) return {};

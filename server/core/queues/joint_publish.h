@@ -41,8 +41,6 @@ std::uint64_t publish_jointly(Loop& loop, const JointPublish& publish,
 // What the queues of a dead letter or a delayed message have done with it.
 struct LetterOutcome {
   // Notes the result of a publish to that queue.
-  std::optional<QueueId> backlog_in;  // see LoopBudget::has_target_backlog()
-
   void note(const QueueHost& host, bool accepted);
   void operator|=(const LetterOutcome& other) {
     offered |= other.offered;
@@ -51,9 +49,10 @@ struct LetterOutcome {
     cycle |= other.cycle;
   }
 
-  bool offered = false;  // to any queue
-  bool refused = false;  // by a full queue that has not passed it on
-  bool cycle = false;    // JointLetter::takes has left a queue out
+  bool offered = false;               // to any queue
+  bool refused = false;               // by a full queue that has not passed it on
+  bool cycle = false;                 // JointLetter::takes has left a queue out
+  std::optional<QueueId> backlog_in;  // see LoopBudget::has_target_backlog()
 };
 
 enum class WhenFull : std::uint8_t {

@@ -7,6 +7,7 @@
 #include "config/model/stream_arguments.h"
 #include "queue/message_headers.h"
 #include "queue/message_view.h"
+#include "server/core/queues/death_history.h"
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
@@ -27,6 +28,11 @@ std::optional<protocol::AmqpError> read_selector(const QueueIdentity& queue,
                                            protocol::FieldTable(consumer.arguments), &rule);
   if (rule) *selector = std::make_shared<queue::Selector>(std::move(rule));
   return error;
+}
+
+[[gnu::noinline]] void add_republished_deaths(const Consumer& link, queue::MessageRef* message) {
+  queue::MessageRef marked = with_republished_deaths(*message);
+  if (queue::header_fits(*marked, link.terms.frame_max)) *message = std::move(marked);
 }
 
 queue::ReturnKind return_kind_of(SettleMail::Kind kind) {
@@ -98,6 +104,8 @@ void QueueDispatcher::deliver(queue::Effect& delivery) {
     if (queue::header_fits(*counted, link_of(delivery).terms.frame_max))
       delivery.message = std::move(counted);
   }
+  if (link_of(delivery).is_link) [[unlikely]]
+    add_republished_deaths(link_of(delivery), &delivery.message);
   if (paging_of(loop_).holds_deliveries() && !delivery.withheld) [[unlikely]]
     pause_for_memory(link_of(delivery));
   send(delivery);

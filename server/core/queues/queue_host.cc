@@ -83,6 +83,7 @@ QueueState QueueHost::report(bool with_details) {
   loop_.assert_home();
   QueueState state;
   state.depth = counts();
+  state.depth.has_cycle = has_cycle_;
   // Keys that come and go must not count as messages that are published and dropped.
   if (is_key_queue(identity_.name)) return state;
   report_discards();
@@ -344,8 +345,9 @@ std::optional<queue::Effect> QueueHost::dead_letter_moved(MessageSeq seq) {
   return settle;
 }
 
-void QueueHost::dead_letter_failed(MessageSeq seq) {
+void QueueHost::dead_letter_failed(MessageSeq seq, bool is_cycle) {
   loop_.assert_home();
+  has_cycle_ = is_cycle;
   EffectsLease effects(loop_);
   core_.dead_letter_failed(seq, loop_.now(), effects.get());
   execute(*effects);
@@ -375,6 +377,7 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
 }
 
 void QueueHost::on_timer() {
+  loop_.assert_home();
   if (queues_of(loop_).is_frozen()) return;
   if (core_.held_deaths() != nullptr) queues_of(loop_).mark_dirty(*this);
   EffectsLease effects(loop_);

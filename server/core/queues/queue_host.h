@@ -151,7 +151,7 @@ class QueueHost final : public queue::store::StoredQueue {
   // The outcome of dead-lettering. queue::MessageQueue documents these functions.
 
   std::optional<queue::Effect> dead_letter_moved(MessageSeq seq);
-  void dead_letter_failed(MessageSeq seq);
+  void dead_letter_failed(MessageSeq seq, bool is_cycle = false);
   void postpone_dead_letter(const queue::Effect& dead, std::uint64_t routes);
 
   // Deletion. PendingDeletion explains what happens between its beginning and its end.
@@ -233,6 +233,7 @@ class QueueHost final : public queue::store::StoredQueue {
   queue::store::QueueStore::Key store_key_ = 0;
   int drains_ = 0;
   bool dirty_ = false;
+  bool has_cycle_ = false;    // why the last kept dead letter has failed
   bool has_expired_ = false;  // x-expires has asked for the deletion
 };
 

@@ -110,6 +110,7 @@ void Handshake::open_vhost(std::string_view vhost) {
     drops_early_confirms_ = drops_early_confirms(fsm_.client_properties());
     fsm_.vhost_accepted(session_.output().buffer());
     const ClientContext& client = session_.client();
+    session_.client().set_is_link(client_text(fsm_.client_properties(), "product") == "Leveret");
     const std::string& name = client.client_name();
     session_.log_event(fmt::format("user '{}' opened vhost '{}'{}", client.user(),
                                    client.vhost_name(),

@@ -298,6 +298,7 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
     return format_text("why.paused_by_policy", {{"n", depth_.ready}, {"name", policy->name}});
   }
   if (depth_.awaits_disk) return format_text("why.awaits_disk");
+  if (what == "undeliverable" && depth_.has_cycle) return format_text("why.cycle", values);
   if (what == "unmatched") {
     const char* key = settings_.single_active_consumer ? "why.unmatched_active" : "why.unmatched";
     return format_text(key, {{"n", selection_.unmatched}}) + describe_rules(consumers);

@@ -35,7 +35,13 @@ class Mortal {
     return *this;
   }
 
-  Mortal& dies(const Death& death) {
+  Mortal& republished() {
+    history_ = {};
+    return *this;
+  }
+
+  Mortal& dies(Death death) {
+    death.own_deaths = history_.own_deaths();
     protocol::BasicProperties properties;
     if (headers_) properties.headers = table();
     if (expiration_) properties.expiration = *expiration_;
@@ -236,6 +242,13 @@ TEST(DeathCycle, QueueThatItExpiredInBefore) {
   EXPECT_TRUE(m.history().is_cycle("q1"));
   EXPECT_TRUE(m.history().is_cycle("q2"));
   EXPECT_FALSE(m.history().is_cycle("q3"));
+}
+
+TEST(DeathCycle, DeathsBeforeAPublishDoNotCount) {
+  Mortal m;
+  m.dies("q1", DeadLetterReason::kExpired).republished().dies("q2", DeadLetterReason::kExpired);
+  EXPECT_FALSE(m.history().is_cycle("q1"));
+  EXPECT_TRUE(m.history().is_cycle("q2"));
 }
 
 TEST(DeathCycle, RejectionOnTheWayRoundBreaksIt) {
