@@ -222,6 +222,10 @@ void MessageQueue::forget(const Entry& entry, std::optional<DeadLetterReason> re
   if (selection_) [[unlikely]]
     selection_->note_removed(entry.seq);
   if (deduplication_) deduplication_->remove(entry.seq);
+  if (unlimited_returns_) [[unlikely]] {
+    unlimited_returns_->erase(entry.seq.value);
+    if (unlimited_returns_->empty()) unlimited_returns_.reset();
+  }
   if (reason) {
     const bool kept = settings_.keeps_dead_letters();
     ++deaths_[kept ? 2 : settings_.dead_letter_exchange ? 1 : 0][static_cast<std::size_t>(*reason)];
@@ -389,6 +393,7 @@ std::uint64_t MessageQueue::drop_ready(DiscardReason reason, Effects* effects) {
   count_discard({reason, count});
   // The selection need not follow each message.
   auto selection = std::move(selection_);
+  unlimited_returns_.reset();
   paged_.purge(deduplication_.get(), effects);
   while (!ready_.empty()) forget(ready_.pop_front(), std::nullopt, effects);
   selection_ = std::move(selection);

@@ -434,6 +434,8 @@ class MessageQueue {
 
   bool needs_selection() const;
   void start_selection(MonotonicMs now);
+  // For a return that counts toward no limit. After many of them, the message gives way.
+  void count_unlimited_return(const Entry& entry, MonotonicMs now);
   // A consumer may have chosen the time of a retry before the restart, in a queue of any settings.
   // True: the entry waits for such a time, and the queue has a selection from now on.
   bool resume_chosen_wait(const Entry& entry, MonotonicMs now);
@@ -493,6 +495,7 @@ class MessageQueue {
   // Null while messages are simply taken from the front. It stays until the queue has been empty,
   // because it leaves the ready list out of order.
   std::unique_ptr<Selection> selection_;
+  std::unique_ptr<CountedMap<std::uint8_t>> unlimited_returns_;  // by seq; null if empty
   MonotonicMs held_back_until_ = 0;  // With a selection, held_back_ ends by then.
   // A consumer would have all that is ready, but may not yet, for the store's sake or on_hold_.
   // Until then it is neither too much nor expired.

@@ -28,6 +28,15 @@ void MessageQueue::start_selection(MonotonicMs now) {
                                   unacked_in_groups(), now);
 }
 
+void MessageQueue::count_unlimited_return(const Entry& entry, MonotonicMs now) {
+  constexpr std::uint8_t kReturnsInOrder = 20;
+  if (!unlimited_returns_) unlimited_returns_ = std::make_unique<CountedMap<std::uint8_t>>();
+  std::uint8_t& returns = (*unlimited_returns_)[entry.seq.value];
+  if (returns < kReturnsInOrder && ++returns < kReturnsInOrder) return;
+  start_selection(now);
+  selection_->give_way(entry, now);
+}
+
 bool MessageQueue::resume_chosen_wait(const Entry& entry, MonotonicMs now) {
   if (selection_ || !mark_.maybe_delivered_before_start(entry.seq.value) ||
       settings_.type == config::QueueType::kStream ||
@@ -43,6 +52,7 @@ void MessageQueue::apply_selection_settings(bool groups_changed, bool had_retrie
     if (needs_selection()) start_selection(now);
     return;
   }
+  if (!settings_.returns_give_way()) selection_->stop_giving_way();
   if (groups_changed) selection_->regroup(unacked_in_groups());
   if (had_retries && !has_retries(settings_)) selection_->cancel_retries();
   selection_->apply_limits();

@@ -88,6 +88,9 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
       continue;
     }
     const std::optional<MonotonicMs> due = schedule_retry(entry, kind, amendment, now);
+    if (!due && settings_.returns_give_way() &&
+        (!counts || settings_.delivery_limit.value_or(-1) < 0))
+      count_unlimited_return(entry, now);
     if (entry.appended) store_requeued(entry, amendment != nullptr, effects);
     if (Page* page = amendment == nullptr ? nullptr : paged_.page_of(entry)) page->amended = true;
     put_back(std::move(entry), due);

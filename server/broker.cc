@@ -183,6 +183,8 @@ config::StoredDefinitions Broker::load_database() {
   control().stores_non_durable = in_cluster();
   forget_unused_discarded_queues(control(), configuration_.definitions, store_->store(), &stored);
   load_definitions(control(), stored, non_durable, *database_);
+  note_first_queue_giving_way(control(), stored, configuration_.settings,
+                              database_->next_store_id());
   restore_key_queues(control(), store_->store());
   registry_ = std::make_unique<Registry>(control(), stored,
                                          source_.file.empty() ? configuration_.file : source_.file,

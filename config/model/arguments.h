@@ -68,6 +68,8 @@ struct QueueSettings {
   // With this, groups take turns, and each may have so many unacked messages. 0: any number.
   std::optional<std::uint64_t> group_concurrency;
   std::optional<double> delivery_rate;  // Messages per second, greater than 0.
+  // requeue-order. Without a policy, it is true for the quorum queues of releases before 0.4.0.
+  bool has_strict_requeue_order = false;
   std::optional<RetryBackoff> retry_backoff;
   std::optional<RetryType> retry_type;
   std::optional<std::int64_t> retry_min_ms;
@@ -94,6 +96,12 @@ struct QueueSettings {
     return dead_letter_strategy == DeadLetterStrategy::kAtLeastOnce && dead_letter_exchange &&
            overflow == Overflow::kRejectPublish;
   }
+
+  // Whether requeue-order applies: groups and a single active consumer always keep their order.
+  bool may_reorder_returns() const {
+    return type == QueueType::kQuorum && !group_by && !single_active_consumer;
+  }
+  bool returns_give_way() const { return may_reorder_returns() && !has_strict_requeue_order; }
 
   bool groups_take_turns() const { return group_by && group_concurrency; }
   // Whether a group's unacked messages can block its other ones.

@@ -228,6 +228,9 @@ Source settle(std::string_view key, const Claims& claims, QueueSettings* setting
     settings->retry_type = read_retry_type(*value_in(from(source, key, claims).policy, key));
   } else if (key == kRetryBackoffKey && source != Source::kArgument) {
     settings->retry_backoff = read_retry_backoff(*value_in(from(source, key, claims).policy, key));
+  } else if (key == kRequeueOrderKey) {
+    settings->has_strict_requeue_order =
+        string_in(from(source, key, claims).policy, key) == "strict";
   } else if (key == kDeadLetterStrategy && source == Source::kPolicy) {
     settings->dead_letter_strategy = string_in(claims.policy, key) == "at-least-once"
                                          ? DeadLetterStrategy::kAtLeastOnce

@@ -103,6 +103,9 @@ bool a_retry_type(const FieldValue& value) {
 bool a_retry_backoff(const FieldValue& value) {
   return read_retry_backoff(value).has_value();
 }
+bool a_requeue_order(const FieldValue& value) {
+  return value.string() == "strict" || value.string() == "give-way";
+}
 bool a_delivery_rate(const FieldValue& value) {
   return read_delivery_rate(value).has_value();
 }
@@ -165,6 +168,7 @@ constexpr auto kPolicyKeys = std::to_array<PolicyKey>({
     {"queue-master-locator", Key::kClassicOnly, true, any, ""},
     {"queue-mode", Key::kClassicOnly, false, a_queue_mode, "queue-mode value"},
     {"queue-version", Key::kClassicOnly, true, a_queue_version, "queue-version value"},
+    {kRequeueOrderKey, Key::kQuorumOnly, true, a_requeue_order, "requeue order (strict, give-way)"},
     {"routing-key", Key::kNoStreams, false, any, ""},
     {"shards-per-node", Key::kNoStreams, false, any, ""},
     {"stream-filter-size-bytes", Key::kStreamOnly, false, a_filter_size, "filter size"},

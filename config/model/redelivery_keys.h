@@ -18,6 +18,7 @@ inline constexpr std::string_view kGroupByKey = "group-by";
 inline constexpr std::string_view kGroupConcurrencyKey = "group-concurrency";
 inline constexpr std::string_view kDeliveryRateKey = "delivery-rate";
 inline constexpr std::string_view kRetryBackoffKey = "delayed-retry-backoff";
+inline constexpr std::string_view kRequeueOrderKey = "requeue-order";
 inline constexpr std::string_view kRetryTypeKey = "delayed-retry-type";
 inline constexpr std::string_view kRetryMinKey = "delayed-retry-min";
 inline constexpr std::string_view kRetryMaxKey = "delayed-retry-max";

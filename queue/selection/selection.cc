@@ -161,7 +161,7 @@ void Selection::sort_by_turn(std::vector<Searcher>* searchers) {
   });
 }
 
-Selection::Found Selection::find_for_consumers(MonotonicMs now, Effects* effects) {
+Selection::Found Selection::scan_for_consumers(MonotonicMs now, Effects* effects) {
   fields_ = nullptr;
   if (fair_ && (!has_time() || !fair_->index_backlog(now, effects))) return {.pending = true};
   if (!pace_.allows(now)) return {};
@@ -183,7 +183,7 @@ Selection::Found Selection::find_for_consumers(MonotonicMs now, Effects* effects
   return found;
 }
 
-Selection::Found Selection::find_for_get(MonotonicMs now, Effects* effects) {
+Selection::Found Selection::scan_for_get(MonotonicMs now, Effects* effects) {
   fields_ = nullptr;
   if (!pace_.allows(now)) return {};
   if (fair_ && !fair_->index_backlog(now, effects)) return {.pending = true};
@@ -216,7 +216,7 @@ Selection::Found Selection::search_level(std::size_t level, MonotonicMs now, Eff
 
     const bool is_grouped = !group_field_ || next.seq <= grouped_up_to_;
     // A message that waits need not be read from the disk to be passed.
-    const bool is_of_use = !involved_.empty() && !(is_grouped && waits_.contains(next.seq));
+    const bool is_of_use = !involved_.empty() && !(is_grouped && waits(next.seq));
     if (is_of_use && next.entry == nullptr) {
       if (!fetch(level, next.page, effects)) suspend_involved();
     } else if (is_of_use && !is_grouped && parts_.ready.levels() > 1 &&
@@ -299,6 +299,8 @@ Entry Selection::take(const Found& found, MonotonicMs now) {
   pass_involved(parts_.ready.level_of(*found.entry->message), seq.value);
   std::optional<Entry> entry = parts_.ready.take(seq, found.entry->message->priority());
   LEVERET_ASSERT(entry.has_value());
+  if (!yielded_.empty() && yielded_.is_first_due_after(seq.value))
+    make_available(yielded_.take_first());
   if (entry->redelivered) entry->message = without_retry_time(entry->message);
   return std::move(*entry);
 }
@@ -311,7 +313,7 @@ bool Selection::is_available(const Entry& entry, MonotonicMs now) {
     if (is_follower) return false;
   }
   note_restored(entry, now);
-  return !waits_.contains(seq);
+  return !waits(seq);
 }
 
 bool Selection::group_before(std::uint64_t seq, Effects* effects) {
@@ -454,6 +456,7 @@ void Selection::note_returned(const Entry& entry, std::optional<MonotonicMs> due
 
 void Selection::note_removed(MessageSeq seq) {
   waits_.remove(seq.value);
+  yielded_.remove(seq.value);
   if (!group_field_) return;
   if (fair_) {
     fair_->turns().remove(seq.value);
@@ -468,17 +471,23 @@ void Selection::note_removed(MessageSeq seq) {
 }
 
 void Selection::sweep() {
+  stop_giving_way();
   if (fair_) return fair_->sweep();
   for (const MessagePlace head : groups_.sweep(exists_)) make_available(head);
   unacked_followers_ = groups_.followers() - std::min(groups_.followers(), parts_.ready.size());
 }
 
 MonotonicMs Selection::next_wait_end() const {
-  return std::min({waits_.next_due(), pace_.wait_until(), fair_ ? fair_->wait_until() : kNever});
+  return std::min({waits_.next_due(), yield_ends_at_, pace_.wait_until(),
+                   fair_ ? fair_->wait_until() : kNever});
 }
 
 void Selection::end_waits(MonotonicMs now) {
   wake_up_ |= pace_.end_wait(now);
+  if (yield_ends_at_ <= now) {
+    yield_ends_at_ = kNever;
+    wake_up_ = true;
+  }
   wake_up_ |= fair_ && fair_->end_wait(now);
   // A million waits can end at the same time. The timer then runs again at once.
   constexpr int kWaitsAtOnce = 4096;

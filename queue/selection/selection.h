@@ -22,6 +22,7 @@
 #include "queue/selection/retry_waits.h"
 #include "queue/selection/scan.h"
 #include "queue/selection/selector.h"
+#include "queue/selection/yielded_messages.h"
 
 namespace leveret::queue {
 
@@ -82,6 +83,12 @@ class Selection {
 
   // For an entry that is about to return to the ready list. It is available at `due`, or at once.
   void note_returned(const Entry& entry, std::optional<MonotonicMs> due);
+  // Must precede note_returned(): the entry lets the other ready messages go first.
+  void give_way(const Entry& entry, MonotonicMs now) {
+    yielded_.add(place_of(entry), parts_.last_seq, now);
+  }
+  // Ends that for all messages.
+  void stop_giving_way();
   // For an entry that recovery has read. The others are examined when a scan reaches them.
   void note_restored(const Entry& entry, MonotonicMs now);
   // The message has left the queue.
@@ -144,6 +151,10 @@ class Selection {
   // If the shared scan is involved, it leaves the message to the groups that may want it.
   void distribute(std::size_t level, const Entry& entry);
   bool shared_is_involved() const;
+  // These two leave out the messages that give way.
+  Found scan_for_consumers(MonotonicMs now, Effects* effects);
+  Found scan_for_get(MonotonicMs now, Effects* effects);
+  bool waits(std::uint64_t seq) const { return waits_.contains(seq) || yielded_.contains(seq); }
   Found search(MonotonicMs now, Effects* effects);
   Found search_level(std::size_t level, MonotonicMs now, Effects* effects);
   // Lists in involved_ the searchers whose next message is `seq`.
@@ -189,6 +200,8 @@ class Selection {
   // Followers that are unacked, because they were delivered before group_by was set.
   std::uint64_t unacked_followers_ = 0;
   RetryWaits waits_;
+  YieldedMessages yielded_;
+  MonotonicMs yield_ends_at_ = kNever;
   const std::unique_ptr<ScanSet> scans_;
   Scan get_scan_;
   std::optional<MessagePlace> limit_pin_;

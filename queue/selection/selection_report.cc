@@ -56,13 +56,13 @@ std::uint64_t Selection::count_unmatched() const {
     return scan->has_seen_all(parts_.last_seq);
   };
   if (std::ranges::all_of(scans, has_seen_all))
-    return ready - std::min(ready, waits_.size() + groups_.followers());
+    return ready - std::min(ready, waits_.size() + yielded_.size() + groups_.followers());
   // Busy consumers have not seen everything, but they may all have passed the oldest message.
   for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
     const std::uint64_t oldest = parts_.paged.locate(level, 0).seq;
     const auto has_passed = [&](const Scan* scan) { return scan->next(level) > oldest; };
     const bool may_follow = groups_.followers() > 0 && !groups_.is_head(oldest);
-    if (!may_follow && !waits_.contains(oldest) && std::ranges::all_of(scans, has_passed)) return 1;
+    if (!may_follow && !waits(oldest) && std::ranges::all_of(scans, has_passed)) return 1;
   }
   return 0;
 }

@@ -250,6 +250,7 @@ config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& 
   // An operator may have paused or resumed the queue since its declaration.
   if (!changed_table_keys(record.arguments, wanted).contains("x-paused"))
     settings.paused = record.from_arguments->paused;
+  settings.has_strict_requeue_order = record.from_arguments->has_strict_requeue_order;
   return settings;
 }
 

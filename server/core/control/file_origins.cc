@@ -32,6 +32,8 @@ config::Change origins_noted() {
 }
 
 // This has a row of its own, because an earlier release rewrites the remembered configuration.
+constexpr const char* kFirstGivingWayName = "first-queue-giving-way";
+
 config::Change switch_noted(const char* name, bool value) {
   return config::put_parameter(
       {"", "configuration", name, protocol::FieldTableBuilder().boolean("value", value).take()},
@@ -136,6 +138,25 @@ void load_origins(Control& control, const config::StoredDefinitions& stored) {
     const config::Change row = config::put_parameter(parameter, origin);
     if (row.row == origins_noted().row) control.origins.noted = true;
   }
+}
+
+std::optional<std::uint64_t> first_queue_giving_way(const config::StoredDefinitions& stored) {
+  for (const auto& [parameter, origin] : stored.parameters) {
+    if (origin == config::Origin::kConfiguration && parameter.component == "configuration" &&
+        parameter.name == kFirstGivingWayName)
+      return protocol::FieldTable(parameter.value).integer_or("value", 0);
+  }
+  return std::nullopt;
+}
+
+void note_first_queue_giving_way(Control& control, const config::StoredDefinitions& stored,
+                                 const config::Settings& settings, std::uint64_t next_store_id) {
+  if (first_queue_giving_way(stored) || (!stored.vhosts.empty() && is_data_disk_full(settings)))
+    return;
+  protocol::FieldTableBuilder value;
+  value.int64("value", static_cast<std::int64_t>(next_store_id));
+  control.turn.record(config::put_parameter(
+      {"", "configuration", kFirstGivingWayName, value.take()}, config::Origin::kConfiguration));
 }
 
 bool load_literal_dots(Control& control, const config::StoredDefinitions& stored,

@@ -1,11 +1,21 @@
 #pragma once
 
+#include <cstdint>
+#include <optional>
+
 #include "server/core/control/control.h"
 
 namespace leveret::server {
 
 // At start: reads what is stored about where things came from.
 void load_origins(Control& control, const config::StoredDefinitions& stored);
+
+// Quorum queues with a lower store id keep the strict requeue order that they were declared with.
+// Empty: only earlier releases have used this data.
+std::optional<std::uint64_t> first_queue_giving_way(const config::StoredDefinitions& stored);
+// At start, before any queue is declared: stores that id if it is missing.
+void note_first_queue_giving_way(Control& control, const config::StoredDefinitions& stored,
+                                 const config::Settings& settings, std::uint64_t next_store_id);
 
 // At start: returns this data directory's default of mqtt.literal_dots. The first start decides and
 // stores it. It is false if an earlier release may have served MQTT from this data.

@@ -77,6 +77,7 @@ void load_exchanges(Control& control, const config::StoredDefinitions& stored,
 }
 
 void load_queues(Control& control, const config::StoredDefinitions& stored) {
+  const std::uint64_t first_giving_way = first_queue_giving_way(stored).value_or(UINT64_MAX);
   for (const config::StoredQueue& queue : stored.queues) {
     Vhost& vhost = require_vhost(control, queue.definition.vhost);
     if (is_waiting_queue(queue.definition.name)) continue;
@@ -100,6 +101,8 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
         {wanted.vhost, wanted.name}, protocol::FieldTable(wanted.arguments), &settings,
         record.is_legacy);
     settings.paused = queue.flags.paused;
+    settings.has_strict_requeue_order =
+        settings.type == config::QueueType::kQuorum && queue.store_id < first_giving_way;
     if (is_lost_queue(queue.definition)) settings.ignores_expiration = true;
     record.from_arguments = std::move(settings);
     for (const std::string& refusal : left_out) {

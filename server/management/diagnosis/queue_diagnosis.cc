@@ -328,6 +328,8 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
   if (what == "no_consumer")
     return format_text("why.no_consumer", values) +
            (is("grows") ? " " + describe_flow("why.grows") : "");
+  if (what == "redelivers" && settings_.may_reorder_returns() && settings_.has_strict_requeue_order)
+    return format_text("why.redelivers", values) + " " + format_text("why.strict_requeue");
   if (!what.empty())
     return format_text(what == "redelivers" ? "why.redelivers" : "why.undeliverable", values);
   if (depth_.ready > 0 && is_waiting_queue(queue_.name())) {

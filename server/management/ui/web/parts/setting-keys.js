@@ -85,6 +85,7 @@ export const SETTING_GROUPS = [
       ['x-delayed-retry-min', 'setting.retry_min', duration, QUEUES, OPERATOR],
       ['x-delayed-retry-max', 'setting.retry_max', duration, QUEUES, OPERATOR],
       ['x-delayed-retry-backoff', 'setting.retry_backoff', oneOf('linear', 'exponential'), QUEUES, OPERATOR],
+      ['requeue-order', 'setting.requeue_order', oneOf('give-way', 'strict'), [], { ...OPERATOR, types: ['quorum'] }],
     ],
   ],
   [
