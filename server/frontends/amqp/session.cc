@@ -326,9 +326,9 @@ void Session::on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue) 
   loop_->assert_home();
   const auto& [timeout_ms, tag, queue] = overdue.watch;
   const std::string text = fmt::format(
-      "delivery acknowledgement on channel {} timed out. Timeout value used: {} ms. Delivery tag "
-      "{}, {}, queue '{}'. This timeout value can be configured, see consumers doc guide to learn "
-      "more",
+      "delivery acknowledgement on channel {} timed out. Timeout value used: {} ms. This timeout "
+      "value can be configured, see consumers doc guide to learn more. Delivery tag {}, {}, "
+      "queue '{}'",
       channel.value, timeout_ms, overdue.delivery_tag,
       tag.empty() ? "basic.get" : "consumer '" + tag + "'", queue);
   fail(channel, config::precondition_error(text));

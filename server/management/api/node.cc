@@ -77,7 +77,7 @@ void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
 }
 
 void write_common(JsonWriter& out, const BrokerContext& node) {
-  out.field("rabbitmq_version", reported_version(node.settings.get()->compatibility))
+  out.field("rabbitmq_version", api_version(node.settings.get()->compatibility))
       .field("erlang_version", "0")
       .field("erlang_full_version", "none");
   out.field("rates_mode", "basic");

@@ -65,7 +65,13 @@ class QueueAnswer {
       const std::vector members{call_.node.name};
       out.field("leader", call_.node.name).field("members", members).field("online", members);
     }
-    if (queue.settings.delivery_limit) out.field("delivery_limit", queue.settings.delivery_limit);
+    if (queue.settings.delivery_limit) {
+      out.field("delivery_limit", queue.settings.delivery_limit);
+    } else if (queue.settings.type == config::QueueType::kQuorum &&
+               (queue.settings.declines_delivery_limit ||
+                queue.policy.find("delivery-limit") != nullptr)) {
+      out.field("delivery_limit", "unlimited");
+    }
     if (queue.settings.holds_discards) out.field("holds_discards", true);
     if (with_stats_) {
       write_state(out, row);

@@ -95,7 +95,7 @@ Queue:
   operator_policy: string?
   effective_policy_definition: object
   settings: Setting[] Which argument or policy has set each key. Not in lists.
-  delivery_limit: integer
+  delivery_limit: any An integer, or `unlimited` for a quorum queue whose limit is set to -1.
   message_stats: MessageStats
   drops: Drops
   discarded: Discarded
