@@ -10,6 +10,7 @@
 
 #include "config/carry_over.h"
 #include "config/rabbitmq/compatible_version.h"
+#include "server/broker_progress.h"
 #include "server/core/alarms/alarms.h"
 #include "server/core/clients/connection_counters.h"
 #include "server/core/clients/loop_connections.h"
@@ -149,12 +150,15 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
                                      std::bind_front(&Broker::publish_alarm, this),
                                      std::bind_front(&Broker::low_disks, this));
   control_loop().add_part<DiscardBudget>();
+  control_loop().add_part<ProgressWatch>();
   alarms_->on_disk_check([&store = store_->store()](std::uint64_t free, std::uint64_t limit) {
     store.budget().note_free(free, limit);
   });
 }
 
-Broker::~Broker() = default;
+Broker::~Broker() {
+  control_loop().part<ProgressWatch>().stop();
+}
 
 config::StoredDefinitions Broker::load_database() {
   config::MetadataOptions options;
@@ -255,7 +259,7 @@ void Broker::start() {
   }
   history_->start();
   if (sockets_) sockets_->start();
-  if (watchdog_interval_ms() > 0) feed_watchdog();
+  watch_broker(node_->progress(), loops_, *store_, configuration_.settings.durability);
 }
 
 void Broker::open_ports() {
@@ -334,17 +338,11 @@ void Broker::send_clients_away() {
   }
 }
 
-// A loop that hangs keeps the notice from being sent.
-void Broker::feed_watchdog() {
-  const auto nothing = [](Loop&) { return std::vector<Done>(); };
-  gather<Done>(control_loop(), nothing, [this](Loop& loop, const auto&) {
-    notify_systemd("WATCHDOG=1");
-    loop.call_at(loop.now() + watchdog_interval_ms(), [this](Loop&) { feed_watchdog(); });
-  });
-}
-
 int Broker::run() {
+  // The process of a cluster node has more to watch, and feeds the watchdog itself.
+  node_->progress().start(/*feeds_watchdog=*/!in_cluster());
   control_loop().run();
+  node_->progress().stop();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).stop();
   for (std::uint16_t i = 0; i < loops_.count(); ++i) loops_.at(i).join();
   loops_.note_ended();

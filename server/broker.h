@@ -108,7 +108,6 @@ class Broker {
   void publish_alarm(const std::string& reason, bool memory_low);
   // Waits for the node's thread. See Alarms::FindLowDisks.
   std::vector<LowDisk> low_disks(std::uint64_t free, std::uint64_t limit) const;
-  void feed_watchdog();
   void on_store_space_changed();
   void open_ports();
   void request_stop();

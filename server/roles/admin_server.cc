@@ -16,6 +16,7 @@ namespace {
 
 // Returns why `leveretctl ping` must fail although the process answers, or an empty string.
 std::string ping_problem(const replication::Status& status) {
+  if (status.hangs) return status.stalled;
   if (status.role != "copy" || status.commit != 0 || status.peers.empty() ||
       !status.peers.back().fetches_files)
     return "";
@@ -100,7 +101,8 @@ HttpResponse AdminServer::answer_metrics(const HttpRequest& request) const {
   if (request.method != "GET" && request.method != "HEAD") return HttpResponse(405);
   if (path.size() == 2 && path[0] == "health" && (path[1] == "leader" || path[1] == "serving")) {
     const replication::Status status = callbacks_.status();
-    const bool passes = status.serving && (path[1] == "serving" || status.role == "leader");
+    const bool passes = status.serving && status.stalled.empty() &&
+                        (path[1] == "serving" || status.role == "leader");
     return HttpResponse(passes ? 200 : 503, status.role + "\n", "text/plain");
   }
   if (auto answer = callbacks_.ask_broker(Service::kMetrics, request)) return std::move(*answer);
@@ -131,6 +133,7 @@ HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {
                               .field("pid", ::getpid())
                               .field("serving", status.serving)
                               .field("problem", ping_problem(status));
+                          if (!status.stalled.empty()) out.field("stalled", status.stalled);
                         }));
   }
   if (path[2] != "stop" || request.method != "POST")

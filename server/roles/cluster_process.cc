@@ -181,7 +181,14 @@ void ClusterProcess::begin_serving() {
 void ClusterProcess::tick() {
   node_.tick();
   update_leader();
-  watchdog_.feed(clock_.now_ms());
+  const ProgressWatch::Stall stall = broker_stall();
+  if (!stall.problem.empty()) node_.yield_leadership(stall.problem, /*for_space=*/!stall.is_hang);
+  if (!stall.is_hang) watchdog_.feed(clock_.now_ms());
+}
+
+ProgressWatch::Stall ClusterProcess::broker_stall() const {
+  Broker* broker = broker_;
+  return broker == nullptr ? ProgressWatch::Stall() : broker->context().progress().stall();
 }
 
 void ClusterProcess::update_leader() {
@@ -316,6 +323,9 @@ replication::Status ClusterProcess::status() {
     if (clock_.now_ms() - preferred_checked_at_ < kCheckValidMs)
       report.preferred_waits = preferred_waits_;
   });
+  const ProgressWatch::Stall stall = broker_stall();
+  report.stalled = stall.problem;
+  report.hangs = stall.is_hang;
   return report;
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/broker.h"
+#include "server/core/alarms/progress_watch.h"
 #include "server/ha/cluster/node.h"
 #include "server/ha/network/peer_loops.h"
 #include "server/ha/replication/database_on_disk.h"
@@ -79,6 +80,7 @@ class ClusterProcess {
   bool begin_handover(const std::string& successor);
   // Any thread.
   void on_ports_loop(const std::function<void()>& task);
+  ProgressWatch::Stall broker_stall() const;
 
   const std::vector<std::string> arguments_;
   const Clock& clock_;

@@ -49,6 +49,7 @@ class RunningStore {
   queue::store::Store& store() { return *store_; }
   queue::stream::StreamStore& streams() { return *streams_; }
   queue::store::Disk& disk() { return *disk_; }
+  queue::store::Worker& worker() { return *worker_; }
   CommitPoint& commit_point() { return *commit_point_; }
 
   // Any thread.

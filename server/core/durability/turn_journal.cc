@@ -62,8 +62,10 @@ bool TurnJournal::write() {
   if (!store_->needs_turn() && confirms_of_turn_.empty()) return !store_->failed();
   const bool waited_for = !confirms_of_turn_.empty() || store_->turn_waits();
   const auto position = store_->write_turn();
-  const bool was_full = std::exchange(stuck_, !position);
-  if (was_full != stuck_) commit_point_.note_full(stuck_);
+  if (stuck_ == position.has_value()) {
+    stuck_ = !position;
+    commit_point_.note_full(stuck_);
+  }
   if (!position) {
     if (const auto failure = commit_point_.store().journal().failure()) {
       commit_point_.fail(*failure);

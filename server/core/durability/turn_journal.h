@@ -30,7 +30,7 @@ class TurnJournal {
   // Writes what was collected, if anything was; a client may be told of it then. False: it could
   // not be written, and what relies on it must wait.
   bool write();
-  // The last write found no space, or failed.
+  // The last write found no space, or failed. Any thread.
   bool is_stuck() const { return stuck_; }
   // Runs after the next write that succeeds.
   void when_written(Task then);
@@ -81,7 +81,7 @@ class TurnJournal {
   CommitPoint::Position durable_seen_ = 0;  // by run_durable()
   std::vector<Task> after_write_;
   std::atomic<bool> waits_for_journal_{false};
-  bool stuck_ = false;
+  std::atomic<bool> stuck_{false};
   bool needs_sync_ = false;    // somebody waits for written records, and no sync is requested yet
   bool quiet_turn_ = false;    // see SoloSync::note_turn()
   bool sync_put_off_ = false;  // in this turn

@@ -346,6 +346,11 @@ void Node::set_serving(bool serving) {
   if (leadership_) leadership_->set_serving(serving);
 }
 
+void Node::yield_leadership(const std::string& why, bool for_space) {
+  if (!leadership_ || !consensus() || !consensus()->is_leader()) return;
+  if (for_space ? yields_for_space() : find_successor(context_, "") != nullptr) hand_over("", why);
+}
+
 void Node::hand_over(const std::string& name, const std::string& why) {
   if (leadership_) leadership_->hand_over(name, why);
 }

@@ -59,6 +59,8 @@ class Node {
   void set_digests(std::vector<Digest> digests) { exchange_.set_digests(std::move(digests)); }
   // See Leadership::hand_over(). Does nothing if this node has not been elected.
   void hand_over(const std::string& name, const std::string& why);
+  // The same, but only if another node can take over. `for_space`: it must have no disk alarm.
+  void yield_leadership(const std::string& why, bool for_space);
   // Tells the other nodes that this follower is about to stop, and calls ready() from a later
   // tick(). A leader that stops at the same time still needs a majority to store its transient
   // messages, so ready() waits for that leader, for a limited time.

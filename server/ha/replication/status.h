@@ -70,6 +70,9 @@ struct Status {
   std::string preferred_waits = {};
   // The part of each node's free space that is kept for the log.
   std::uint64_t reserve_bytes = 0;
+  // Why the broker of this node makes no progress, or empty; see ProgressWatch.
+  std::string stalled;
+  bool hangs = false;
   std::vector<Outsider> outsiders = {};
 };
 

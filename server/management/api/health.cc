@@ -1,7 +1,10 @@
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <fmt/format.h>
+#include <future>
 #include <map>
+#include <optional>
 #include <set>
 #include <stdexcept>
 #include <string>
@@ -25,12 +28,27 @@ HttpResponse health_response(
                       }));
 }
 
-// Passes if every event loop responds. This stands in for RabbitMQ's checks of components that
+// Returns the failure if the broker makes no progress. Unlike call_on(), this ends if a loop hangs.
+std::optional<HttpResponse> find_stall(Call& call) {
+  Loops& loops = call.node.loops;
+  for (std::uint16_t i = 0; i <= loops.count(); ++i) {
+    const auto answer = std::make_shared<std::promise<void>>();
+    const std::future<void> answered = answer->get_future();
+    loops.at(i).post([answer](Loop&) { answer->set_value(); });
+    do {
+      if (loops.stopping()) return health_response("The broker is shutting down");
+      const std::string problem = call.node.progress().stall().problem;
+      if (!problem.empty())
+        return health_response(("The broker makes no progress: " + problem).c_str());
+    } while (answered.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready);
+  }
+  return std::nullopt;
+}
+
+// Passes if the broker makes progress. This stands in for RabbitMQ's checks of components that
 // Leveret does not have.
 HttpResponse check_loops(Call& call) {
-  Loops& loops = call.node.loops;
-  for (std::uint16_t i = 0; i <= loops.count(); ++i) call_on(loops.at(i), [](Loop&) {});
-  return health_response(loops.stopping() ? "The broker is shutting down" : nullptr);
+  return find_stall(call).value_or(health_response(nullptr));
 }
 
 std::string why_not_current(const replication::PeerStatus& peer) {
@@ -59,6 +77,7 @@ HttpResponse check_quorum(Call& call) {
 }
 
 HttpResponse check_alarms(Call& call) {
+  if (call.node.progress().stall().is_hang) return check_loops(call);
   const Alarms::State alarms = alarm_state(call.node);
   std::vector<std::pair<std::string, const char*>> low;  // node and resource
   if (alarms.memory_low) low.emplace_back(call.node.name, "memory");
@@ -135,12 +154,13 @@ HttpResponse check_certificates(Call& call) {
 }
 
 HttpResponse check_connection_limit(Call& call) {
+  if (auto failure = find_stall(call)) return std::move(*failure);
   const std::uint32_t most = call.node.settings.get()->limits.connection_max;
   std::size_t open = 0;
   call_on(call.node.loops.control(),
           [&open](Loop& loop) { open = loop.part<Control>().connections.client_count(); });
   return most != 0 && open >= most ? health_response("The connection limit is reached")
-                                   : check_loops(call);
+                                   : health_response(nullptr);
 }
 
 HttpResponse check_queue_balance(Call& call) {

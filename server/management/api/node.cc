@@ -301,10 +301,13 @@ HttpResponse list_extensions(Call& call) {
 }
 
 HttpResponse get_process(Call& call) {
+  const ProgressWatch::Stall stall = call.node.progress().stall();
   return call.object([&](JsonWriter& out) {
     out.field("node", call.node.name)
         .field("pid", ::getpid())
         .field("serving", call.node.serving && !call.node.loops.stopping());
+    if (!stall.problem.empty()) out.field("stalled", stall.problem);
+    if (stall.is_hang) out.field("problem", stall.problem);
   });
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/core/alarms/alarms.h"
+#include "server/core/alarms/progress_watch.h"
 #include "server/core/auth/login.h"
 #include "server/core/control/registry.h"
 #include "server/core/durability/running_store.h"
@@ -39,6 +40,7 @@ struct BrokerContext {
   }
   std::vector<Port> ports() const { return *open_ports.get(); }
   const Clock& clock() const { return loops.control().clock(); }
+  ProgressWatch& progress() const { return loops.control().part<ProgressWatch>(); }
   LossRegister& losses() const { return loops.control().part<LossRegister>(); }
 
   Loops& loops;

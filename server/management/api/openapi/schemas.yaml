@@ -860,7 +860,12 @@ Reload:
       result: planned|applied|failed|would_lose|unreachable
       lost: integer The number of messages that the reload drops.
       plan: [{action: add|change|remove|keep|restart|revoke|drop|dead-letter|warning|error, text: string}]
-Process: {node: string, pid: integer, serving: boolean}
+Process:
+  node: string
+  pid: integer
+  serving: boolean
+  stalled: string Why the broker makes no progress. It is missing while the broker works.
+  problem: string Why `leveretctl ping` fails.
 FeatureFlag: {name: string, state: string, stability: string, desc: string, doc_url: string, provided_by: string}
 ClusterName: {name: string}
 Cluster:

@@ -20,6 +20,8 @@ CommandHandler check_handler(const char* path, const char* success) {
 }
 
 void check_running(const Invocation& call) {
+  const std::string stalled = call.get("process").text_or("stalled");
+  if (!stalled.empty()) throw Failure(EX_UNAVAILABLE, "the broker makes no progress: " + stalled);
   require_serving(call);
   report_success(call, "RabbitMQ on node {n} is fully booted and running");
 }
