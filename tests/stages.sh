@@ -44,6 +44,7 @@ stage kill-paging full tests 60 build "kill -9 while most messages are paged out
 stage kill-streams full tests 30 build "kill -9 with streams"
 stage kill-long long tests 220 build "sixty rounds of kill -9"
 stage conservation full tests 100 build "random combinations of features, with a ledger of confirmed messages" parts=2
+stage pressure full tests 100 build "consumers alone bring back a broker with a small disk and watermark"
 stage cluster full tests 130 "build node-packages" "clusters and warm standbys" parts=3
 stage wire-follower full tests 100 build "wire tests through a follower; with --long, all that can use one"
 stage other-clients full tests 60 "build node-packages" "clients in C, Go, Java, JavaScript, PHP and Ruby"
@@ -279,6 +280,8 @@ stage_conservation() {
     tests/conservation/run.py --jobs 1 --first $((1 + part * seeds)) --seeds $seeds || return 1
   [ "$mode" != long ] || tests/conservation/run.py --jobs 2 --first "$SRANDOM" --seeds $((5 * seeds))
 }
+
+stage_pressure() { use_daemon full && tests/conservation/run.py --pressure --jobs 1 --first "$(seed)" --seeds "$(by_length 16 300)"; }
 
 # These cluster tests run in the release build, and all others under ASan.
 heavy_cluster_tests='stock_client or outvote or pile_up'

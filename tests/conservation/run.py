@@ -11,31 +11,36 @@ import traceback
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "integration"))
+sys.path += [str(Path(__file__).resolve().parents[1] / folder) for folder in ("integration", "crash")]
 
 from broker import Broker  # noqa: E402
 from daemon import binary  # noqa: E402
+from disks import NotPossible, Tmpfs  # noqa: E402
 from plan import FEATURES, make_plan  # noqa: E402
+from pressure import PressureScenario, make_pressure_plan  # noqa: E402
 from scenario import Scenario  # noqa: E402
 
 
 def run_seed(options, seed):
     """Returns the report of a failure, or None."""
-    plan = make_plan(seed, options.without)
+    plan = make_pressure_plan(seed) if options.pressure else make_plan(seed, options.without)
     directory = tempfile.mkdtemp(prefix=f"leveret-conservation-{seed}-")
     if options.verbose:
-        print(f"seed {seed} in {directory}", plan.features, plan.settings, plan.entry_type, plan.queues,
+        print(f"seed {seed} in {directory}", *(value for key, value in vars(plan).items() if key != "steps"),
               *(f"{number:3} {step}" for number, step in enumerate(plan.steps)), sep="\n", flush=True)
     with contextlib.ExitStack() as cleanup:
         if not options.verbose:
             cleanup.callback(shutil.rmtree, directory)
+        if options.pressure:
+            disk = Tmpfs(directory, f"size={plan.disk}")
+            cleanup.callback(disk.close)
         broker = Broker(directory, plan.settings | {"loops": options.loops}, options.patience)
         cleanup.callback(broker.close)
-        scenario = Scenario(broker, plan)
+        scenario = PressureScenario(broker, plan, disk) if options.pressure else Scenario(broker, plan)
         try:
             scenario.run()
         except Exception as error:
-            without = "".join(" --without " + name for name in options.without)
+            without = "".join(" --without " + name for name in options.without) + " --pressure" * options.pressure
             return "\n".join([
                 f"VIOLATED by seed {seed} at {scenario.position}: {type(error).__name__}: {error}",
                 f"replay: LEVERET_BINARY={binary()} {sys.argv[0]} --first {seed} --seeds 1 --repeat 5 "
@@ -56,6 +61,7 @@ def main():
     add("--patience", type=float, default=60, help="the seconds without progress after which a problem counts")
     add("--without", action="append", default=[], choices=FEATURES, metavar="FEATURE",
         help="leave out one of: %(choices)s")
+    add("--pressure", action="store_true", help="check progress with a small disk and watermark; needs root")
     add("--verbose", action="store_true", help="print each plan, and keep the broker's log and data")
     options = parser.parse_args()
 
@@ -71,4 +77,7 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except NotPossible as reason:
+        print(f"conservation: not possible here: {reason}")

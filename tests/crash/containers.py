@@ -5,6 +5,7 @@ import re
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from broker import Broker
@@ -162,6 +163,40 @@ def dead_letters(container):
     container.drain("jobs", count * 15)
 
 
+def expiry_wave(container, size, count):
+    container.client().call("queue.declare", queue="dead", durable=True)
+    container.declare(*(f"waiting-{number}" for number in range(30)), arguments={
+        "x-message-ttl": 1500, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
+    container.publish(Publish("amq.fanout", "").frames(bytes(size)), count)
+    time.sleep(2)
+    container.drain("dead", 30 * count)
+
+
+def late_readers(container, kind, is_shared):
+    """Each of many consumers gets one large message from the disk, and reads it only after a while."""
+    names = [f"device-{number}" for number in range(container.limit // (4 * MEBI))]
+    container.declare(*names, arguments={"x-queue-type": kind})
+    for route in [("amq.fanout", "")] if is_shared else [("", name) for name in names]:
+        container.publish(Publish(*route).frames(bytes(6 * MEBI)), 1)
+    container.fill(MEBI, times=0.3)
+    container.crash()
+    clients = [container.client() for _ in names]
+    for client, name in zip(clients, names, strict=True):
+        client.call("basic.qos", prefetch_count=1)
+        client.method("basic.consume", queue=name, arguments={"x-stream-offset": "first"} if kind == "stream" else {})
+    time.sleep(1)
+    with ThreadPoolExecutor(len(clients)) as pool:
+        list(pool.map(lambda client: client.send(ack_frame(client.answer("deliver")[1])), clients))
+
+
+def large_publishers(container):
+    container.declare("jobs")
+    frames, count = Publish("", "jobs").frames(bytes(6 * MEBI)), container.limit // (4 * MEBI)
+    with ThreadPoolExecutor(count) as pool:
+        list(pool.map(container.publish, [frames] * count, [1] * count))
+    container.drain("jobs", count)
+
+
 def transaction(container):
     container.declare("jobs")
     client = container.client()
@@ -183,6 +218,9 @@ CASES = {
     "queues-1k": (many_queues, 1000), "queues-300k": (many_queues, 300000),
     "hoarder-16": (hoarder, 16), "hoarder-1m": (hoarder, MEBI), "getter": (getter,),
     "worker": (worker,), "dead-letters": (dead_letters,), "transaction": (transaction,),
+    "expiry-100k": (expiry_wave, 100000, 100), "expiry-16": (expiry_wave, 16, 5000),
+    "readers-shared": (late_readers, "classic", True), "readers": (late_readers, "classic", False),
+    "readers-streams": (late_readers, "stream", True), "publishers": (large_publishers,),
 }
 
 

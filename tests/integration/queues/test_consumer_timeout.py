@@ -17,8 +17,8 @@ def policy(definition, pattern="^slow"):
 
 def text(channel, tag, who, queue, timeout=TIMEOUT_MS):
     return (f"PRECONDITION_FAILED - delivery acknowledgement on channel {channel.number} timed out. Timeout value "
-            f"used: {timeout} ms. Delivery tag {tag}, {who}, queue '{queue}'. This timeout value can be "
-            "configured, see consumers doc guide to learn more")[:252]
+            f"used: {timeout} ms. This timeout value can be configured, see consumers doc guide to learn more. "
+            f"Delivery tag {tag}, {who}, queue '{queue}'")[:252]
 
 
 def closed(channel, *expected, **options):

@@ -497,9 +497,13 @@ def test_a_full_disk_refuses_changes_and_takes_them_back(daemon, small_disk, con
     channel.exchange("auto", "fanout", durable=True, auto_delete=True)
     channel.bind("kept", "x")
     channel.bind("kept", "auto")
-    channel.publish("x", "", b"1")
+    channel.publish("x", "", b"1", delivery_mode=2)
     channel.sync()
+    # With its reserve, the broker would store the deletions.
+    end(daemon, signal.SIGTERM)
+    (daemon.data / "full-disk.reserve").unlink()
     filler = small_disk()
+    channel = channel_of(connect, daemon.start())
     big = {"x-dead-letter-exchange": "k" * 250}
     count = 0
     while count < 1000:
@@ -532,6 +536,20 @@ def test_a_full_disk_refuses_changes_and_takes_them_back(daemon, small_disk, con
     channel = channel_of(connect, daemon)
     assert channel.exists("queue", "after") and channel.exists("exchange", "x")
     assert not channel.exists("queue", "kept") and not channel.exists("queue", f"q{count}")
+
+
+def test_queues_can_be_deleted_after_restarts_on_a_full_disk(daemon, small_disk, connect):
+    channel = channel_of(connect, daemon)
+    for number in range(60):
+        channel.queue(f"q{number}", durable=True, arguments={"x-queue-type": "stream" if number % 2 else "classic"})
+    for number in range(60):
+        if number % 20 == 0:
+            end(daemon, signal.SIGKILL if number == 20 else signal.SIGTERM)
+            small_disk().rename(daemon.data / f"filler-at-start-{number}")
+            channel = channel_of(connect, daemon.start())
+        small_disk().rename(daemon.data / f"filler-{number}")
+        channel.call("queue.delete", queue=f"q{number}")
+    assert not channel.exists("queue", "q0") and not channel.exists("queue", "q59")
 
 
 def test_declares_of_many_connections_at_once_are_all_stored(daemon, connect):
