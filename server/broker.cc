@@ -117,6 +117,13 @@ void update_retained_vhosts(RetainedStore& store, const config::Catalog& before,
   store.set_vhosts(names);
 }
 
+config::MetadataOptions::Borrow small_loans_of(RunningStore& store) {
+  return [&reserve = store.store().journal().reserve()](const auto& write) {
+    constexpr std::uint64_t kSmallChangeBytes = std::uint64_t{32} * 1024;
+    reserve.lend(queue::store::Reserve::For::kDefinitions, kSmallChangeBytes, write);
+  };
+}
+
 }  // namespace
 
 Broker::Broker(config::Configuration configuration, ConfigurationSource source, const Clock& clock,
@@ -164,10 +171,7 @@ config::StoredDefinitions Broker::load_database() {
   config::MetadataOptions options;
   options.directory = configuration_.settings.data_dir;
   options.files = replication_.database;
-  options.borrow_space = [&reserve = store_->store().journal().reserve()](const auto& write) {
-    constexpr std::uint64_t kSmallChangeBytes = std::uint64_t{32} * 1024;
-    reserve.lend(queue::store::Reserve::For::kDefinitions, kSmallChangeBytes, write);
-  };
+  options.borrow_space = small_loans_of(*store_);
   database_ = std::make_unique<config::MetadataDatabase>(options);
   for (const std::string& notice : database_->notices()) {
     const bool harmless = notice.starts_with(config::kMigrationNotice);
@@ -276,6 +280,7 @@ void Broker::open_ports() {
           services_->accept(service, std::move(transport));
         },
         note_expiries);
+    sockets_->set_space_lender(small_loans_of(*store_));
     sockets_->open_for_clients();
     sockets_->open({Service::kMetrics, Service::kLocal});
     reloader_ = std::make_unique<Reloader>(

@@ -256,7 +256,7 @@ void Sockets::reopen(Groups groups) {
 
 void Sockets::open_local() {
   try {
-    const LocalSocket socket = listen_locally(settings_.data_dir);
+    const LocalSocket socket = listen_locally(settings_.data_dir, lend_space_);
     local_key_ = socket.key;
     const auto accept = [this](int descriptor, const config::Listener&) {
       accept_(Service::kLocal, std::make_unique<TcpTransport>(descriptor));

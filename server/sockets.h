@@ -8,6 +8,7 @@
 #include "server/core/credentials/certificate_renewal.h"
 #include "server/core/credentials/credentials.h"
 #include "server/management/statistics/broker_context.h"
+#include "server/runtime/net/local_socket.h"
 #include "server/runtime/net/service.h"
 #include "server/runtime/net/transport.h"
 
@@ -27,6 +28,8 @@ class Sockets {
           std::function<void()> on_renewed = {});
   ~Sockets();
 
+  // For the file by which leveretctl finds the broker.
+  void set_space_lender(SpaceLender lend) { lend_space_ = std::move(lend); }
   // A usual port of HTTP that is taken is a warning, and so is a local socket that cannot be made;
   // for any other failure it throws std::runtime_error.
   void open(std::initializer_list<Service> services);
@@ -74,6 +77,7 @@ class Sockets {
   const Accept accept_;
   CertificateRenewal renewal_;
   std::string local_key_;
+  SpaceLender lend_space_;
   std::vector<Service> services_;  // that open() was called for
   Groups groups_;
   // A closed listener may still have a handler queued, so it is not destroyed.

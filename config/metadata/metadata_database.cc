@@ -48,12 +48,29 @@ void move_changes(std::vector<Change>& from, std::vector<Change>* to) {
 
 MetadataDatabase::MetadataDatabase(const MetadataOptions& options)
     : directory_(options.directory), borrow_space_(options.borrow_space) {
-  Recovered recovered = recover_copies(options.directory, options.migrations, *options.files);
-  notices_ = std::move(recovered.notices);
+  std::exception_ptr failure;
+  const auto open = [&] {
+    try {
+      open_copies(options);
+      failure = nullptr;
+    } catch (const DatabaseError&) {
+      failure = std::current_exception();
+    }
+    return failure == nullptr;
+  };
+  // A copy that a crash has left behind is written again, which a full disk must not prevent.
+  if (!open() && borrow_space_) borrow_space_(open);
+  if (failure) std::rethrow_exception(failure);
+  stored_ = decode(primary_->rows(), &notices_);
+}
+
+void MetadataDatabase::open_copies(const MetadataOptions& options) {
+  primary_.reset();
+  const Recovered recovered = recover_copies(options.directory, options.migrations, *options.files);
+  notices_.insert(notices_.end(), recovered.notices.begin(), recovered.notices.end());
   next_store_id_ = static_cast<std::uint64_t>(recovered.meta.next_store_id);
   primary_ = open_copy(options, kPrimaryFile, recovered.meta);
   mirror_ = open_copy(options, kMirrorFile, recovered.meta);
-  stored_ = decode(primary_->rows(), &notices_);
 }
 
 MetadataDatabase::~MetadataDatabase() {

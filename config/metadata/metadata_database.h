@@ -89,6 +89,7 @@ class MetadataDatabase {
   // One transaction. REQUIRES: no item is a resume().
   void store_together(std::span<Item> items);
   void write_mirror();
+  void open_copies(const MetadataOptions& options);
   // As MetadataFile::apply().
   void apply(MetadataFile& file, const std::vector<Change>& changes, std::int64_t generation,
              bool may_borrow);

@@ -43,19 +43,24 @@ bool attach_to(int descriptor, const std::string& name,
 
 }  // namespace
 
-LocalSocket listen_locally(const std::string& data_dir) {
+LocalSocket listen_locally(const std::string& data_dir, const SpaceLender& lend) {
   const std::string name = "leveret-" + random_word();
   LocalSocket local{::socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
                     random_word()};
   if (!attach_to(local.descriptor, name, ::bind) || ::listen(local.descriptor, SOMAXCONN) != 0) {
     give_up_socket(local.descriptor, errno, "cannot listen on a local socket");
   }
-  remove_control_file(data_dir);
   const std::string line = name + " " + local.key + "\n";
-  const int file = ::open(control_file(data_dir).c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-                          S_IRUSR | S_IWUSR);
-  const int error = file >= 0 && ::write(file, line.data(), line.size()) >= 0 ? 0 : errno;
-  ::close(file);
+  int error = 0;
+  const auto write = [&] {
+    remove_control_file(data_dir);
+    const int file = ::open(control_file(data_dir).c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                            S_IRUSR | S_IWUSR);
+    error = file >= 0 && ::write(file, line.data(), line.size()) >= 0 ? 0 : errno;
+    ::close(file);
+    return error != ENOSPC && error != EDQUOT;
+  };
+  if (!write() && lend) lend(write);
   if (error != 0) give_up_socket(local.descriptor, error, "cannot write " + control_file(data_dir));
   return local;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <stdexcept>
 #include <string>
 
@@ -11,13 +12,16 @@
 
 namespace leveret::server {
 
+// Makes room on a full disk, and calls write() until that returns true or there is no more room.
+using SpaceLender = std::function<void(const std::function<bool()>& write)>;
+
 struct LocalSocket {
   int descriptor = -1;  // does not block; the caller closes it
   std::string key;
 };
 
 // Both throw std::runtime_error.
-LocalSocket listen_locally(const std::string& data_dir);
+LocalSocket listen_locally(const std::string& data_dir, const SpaceLender& lend = nullptr);
 LocalSocket connect_locally(const std::string& data_dir);
 
 void remove_control_file(const std::string& data_dir);

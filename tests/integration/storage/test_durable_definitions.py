@@ -550,6 +550,7 @@ def test_queues_can_be_deleted_after_restarts_on_a_full_disk(daemon, small_disk,
         small_disk().rename(daemon.data / f"filler-{number}")
         channel.call("queue.delete", queue=f"q{number}")
     assert not channel.exists("queue", "q0") and not channel.exists("queue", "q59")
+    assert (daemon.data / "control.lock").read_text()
 
 
 def test_declares_of_many_connections_at_once_are_all_stored(daemon, connect):
