@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <vector>
@@ -130,6 +131,12 @@ class ConsumerSet {
     return nullptr;
   }
   bool any_ready() const { return front() != nullptr; }
+  template <typename Test>
+  bool any_ready(Test test) const {
+    return std::ranges::any_of(groups_, [&](const auto& group) {
+      return std::any_of(group->ready.begin(), group->ready.end(), test);
+    });
+  }
   // How many of so many messages those with credit would take now.
   std::uint64_t would_take(std::uint64_t messages) const;
 

@@ -160,9 +160,9 @@ const Segment* Log::segment_for(const Wanted& wanted) const {
   return at == segments_.end() ? nullptr : &*at;
 }
 
-bool Log::may_read(const Wanted& wanted) const {
+bool Log::may_read(const Wanted& wanted, const void* cookie) const {
   const Segment& segment = *segment_for(wanted);
-  return segment.bytes <= segment.messages * kChunkBytes || shared_.has_memory();
+  return segment.bytes <= segment.messages * kChunkBytes || shared_.has_memory(cookie);
 }
 
 void Log::read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then) {

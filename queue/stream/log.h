@@ -33,8 +33,9 @@ struct LoopStreams {
   std::uint64_t unwritten_bytes = 0;  // The size of the closed chunks that wait for the disk.
   bool compacting = false;            // Only one stream of a loop is compacted at a time.
   ChunkCache cache = {};
-  std::uint64_t open_chunks = 0;                           // The number of streams that have one.
-  std::function<bool()> has_memory = [] { return true; };  // for reading a large message
+  std::uint64_t open_chunks = 0;  // The number of streams that have one.
+  // Whether a large message can be read for the consumer with that cookie.
+  std::function<bool(const void*)> has_memory = [](const void*) { return true; };
   // The streams that wait with a large message until is_behind() ends.
   std::deque<std::function<void()>> waiting = {};
 };
@@ -55,7 +56,7 @@ class Log : public std::enable_shared_from_this<Log> {
   // Consumers that keep up are served from memory, so the kernel need not cache what they have had.
   void set_has_consumers(bool any) { has_consumers_ = any; }
   // Whether there is memory for read(). REQUIRES: segment_for() finds a segment.
-  bool may_read(const Wanted& wanted) const;
+  bool may_read(const Wanted& wanted, const void* cookie) const;
   // Whether the caller should stop appending until the disk has caught up. If this is true after
   // append(), a write and its on_stored() follow the commit without waiting for a tick.
   bool is_full() const { return shared_.is_behind() && full_chunks_ > 0; }

@@ -186,7 +186,7 @@ bool Readers::has_item(Reader& reader) {
 void Readers::read_for_next() {
   for (; !reading_ && !waiting_.empty(); waiting_.pop_front()) {
     Reader* reader = find(waiting_.front());
-    if (reader == nullptr) continue;
+    if (reader == nullptr || reader->removed) continue;
     Wanted& wanted = reader->wanted;
     if (log_.segment_for(wanted) == nullptr)
       wanted.offset = std::max(wanted.offset, log_.stored_end());
@@ -194,7 +194,7 @@ void Readers::read_for_next() {
       ready_.push_back(reader->id.value);
       continue;
     }
-    if (!log_.may_read(wanted)) {
+    if (!log_.may_read(wanted, reader->spec.cookie)) {
       // The next wake() tries again.
       at_end_.insert(reader->id.value);
       continue;

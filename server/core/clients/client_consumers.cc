@@ -87,6 +87,7 @@ void ClientConsumers::start(const ReadableQueue& queue, std::unique_ptr<ClientCo
   added.queue_name = queue.name();
   added.terms.priority = arguments.priority;
   added.is_link = connection_.client().is_link();
+  added.congestion = connection_.client().congestion();
   added.own_ack_timeout_ms = arguments.timeout_ms;
   TracedClient traced = connection_.client().traced_as(channel_.value);
   traced.connection.shrink_to_fit();

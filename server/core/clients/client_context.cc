@@ -22,6 +22,11 @@ TracedClient ClientContext::traced_as(std::uint16_t channel) const {
   return {connection_.name(), user(), channel};
 }
 
+const std::shared_ptr<std::atomic<std::uint32_t>>& ClientContext::congestion() {
+  if (!congestion_) congestion_ = std::make_shared<std::atomic<std::uint32_t>>(0);
+  return congestion_;
+}
+
 bool ClientContext::may_use_discarded() const {
   return identity_.has_tag("administrator") && connection_.kind() != ConnectionKind::kShovel;
 }

@@ -66,6 +66,8 @@ class ClientContext {
   // What the client calls its connection. It may be empty.
   const std::string& client_name() const { return client_name_; }
   TracedClient traced_as(std::uint16_t channel) const;
+  // See Consumer::congestion.
+  const std::shared_ptr<std::atomic<std::uint32_t>>& congestion();
   // Null before open_vhost().
   const VhostView* vhost() const { return vhost_.get(); }
   const config::Rights* rights() const { return rights_.get(); }
@@ -159,6 +161,7 @@ class ClientContext {
   PublishThrottle throttle_;
   // The user's open channels on all connections. Null for the broker's own connections.
   std::shared_ptr<std::atomic<std::int64_t>> user_channels_;
+  std::shared_ptr<std::atomic<std::uint32_t>> congestion_;
   std::int64_t channels_max_ = -1;
   bool may_impersonate_ = false;
   bool stores_transient_ = false;

@@ -7,6 +7,7 @@
 #include "server/core/clients/socket_connection.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/paging.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -98,8 +99,12 @@ void SocketWatchdog::check_memory() {
   // to block all publishers, and closing clients would not end that alarm.
   const LoopConnections& connections = connections_of(connection_.loop());
   const MemoryPlan& plan = connections.settings()->memory;
-  if (connections.memory_alarm_ms() < kLongAlarmMs || plan.watermark <= plan.delivery_budget)
-    return;
+  if (plan.watermark <= plan.delivery_budget) return;
+  const bool is_long_alarm = connections.memory_alarm_ms() >= kLongAlarmMs;
+  if (unread_ms >= kLongAlarmMs && OutputShare::total() > plan.unread_output &&
+      (is_long_alarm || paging_of(connection_.loop()).has_starving_client()))
+    return close_for_unread_output(unread_ms);
+  if (!is_long_alarm) return;
   if (connection_.transaction_memory().bytes() > 0 && !connection_.is_paused() &&
       TransactionShare::total() > plan.delivery_budget / 4) {
     return connection_.interrupt(protocol::make_error(
@@ -118,8 +123,6 @@ void SocketWatchdog::check_memory() {
         protocol::ReplyCode::kResourceError,
         "the client has stopped in the middle of a message, and is closed to end a memory alarm"));
   }
-  if (unread_ms >= kLongAlarmMs && OutputShare::total() > plan.unread_output)
-    close_for_unread_output(unread_ms);
 }
 
 void SocketWatchdog::close_for_unread_output(MonotonicMs unread_ms) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -39,6 +40,8 @@ struct Consumer {
   // The consumer keeps its unacknowledged messages small, and is not paused when memory is short.
   bool limits_own_memory = false;
   bool is_link = false;  // see ClientContext::is_link()
+  // How many consumers of its connection wait for the socket. Null for the broker's own.
+  std::shared_ptr<std::atomic<std::uint32_t>> congestion = {};
 };
 
 // A queue's answer to a new consumer. The other fields are valid only if there is no error.

@@ -35,6 +35,15 @@ void log_withheld(const QueueIdentity& queue, const Consumer& consumer,
 
 }  // namespace
 
+void ConsumerLink::set_paused(unsigned reasons) {
+  constexpr unsigned kBySocket = kPausedByOutput | kPausedByWindow;
+  const bool waited = (paused & kBySocket) != 0;
+  const bool waits = (reasons & kBySocket) != 0;
+  if (congestion && waits && !waited) ++*congestion;
+  if (congestion && waited && !waits) --*congestion;
+  paused = static_cast<std::uint8_t>(reasons);
+}
+
 [[gnu::always_inline]] inline void ConsumerDispatcher::send_by_mail(ConsumerLink& link,
                                                                     const queue::Effect& delivery,
                                                                     queue::MessageRef&& message) {
@@ -122,7 +131,7 @@ void ConsumerDispatcher::log_rule_warnings(const Consumer& consumer) {
 
 ConsumerId ConsumerDispatcher::add_link(const Consumer& consumer, Receiver* local,
                                         std::uint16_t global_prefetch) {
-  auto link = std::make_unique<ConsumerLink>(ConsumerLink{consumer});
+  auto link = std::make_unique<ConsumerLink>(consumer);
   queue::ConsumerSpec terms = consumer.terms;
   terms.cookie = link.get();
   terms.prefetch = stricter_prefetch(terms.prefetch, global_prefetch);
@@ -192,14 +201,14 @@ void ConsumerDispatcher::pause(ConsumerId id, PauseReason reason) {
   ConsumerLink* link = find_link(id);
   if (link == nullptr) return;
   if (link->paused == 0) on_paused(id);
-  link->paused |= reason;
+  link->set_paused(link->paused | reason);
 }
 
 void ConsumerDispatcher::resume(ConsumerId id, PauseReason reason) {
   loop_.assert_home();
   ConsumerLink* link = find_link(id);
   if (link == nullptr || (link->paused & reason) == 0) return;
-  link->paused &= static_cast<std::uint8_t>(~reason);
+  link->set_paused(link->paused & ~unsigned{reason});
   if (link->awaits_answer) queues_of(loop_).mark_dirty(host_);
   if (link->paused == 0) on_resumed(id, reason);
 }

@@ -23,6 +23,15 @@ class QueueHost;
 
 // A registered consumer. The cookie of each delivery points to its link.
 struct ConsumerLink : Consumer {
+  explicit ConsumerLink(const Consumer& consumer) : Consumer(consumer) {}
+  ConsumerLink(const ConsumerLink&) = delete;
+  ConsumerLink& operator=(const ConsumerLink&) = delete;
+  ~ConsumerLink() { set_paused(0); }
+
+  void set_paused(unsigned reasons);
+  // Another message for its client would only wait in memory behind earlier ones.
+  bool is_congested() const { return congestion && *congestion > 0; }
+
   ConsumerId id = {};
   Receiver* local = nullptr;          // Null for a consumer on another loop.
   std::uint8_t paused = 0;            // PauseReason bits.

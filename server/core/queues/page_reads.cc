@@ -17,9 +17,9 @@ void PageReads::request(QueueHost& host, queue::PageNumber page) {
   // A fast consumer must not take the memory that others have been waiting for.
   if (waiting_.empty()) {
     paging_of(loop_).measure();
-    if (!is_too_early(host, *wanted) && try_start(host, *wanted)) return;
+    if (!is_too_early(host, *wanted) && try_start(host, *wanted, 0)) return;
   }
-  waiting_.push_back({host.id(), page});
+  waiting_.push_back({host.id(), page, loop_.now()});
   timer_.run_by(loop_.now() + 1);
 }
 
@@ -30,8 +30,18 @@ bool PageReads::is_too_early(const QueueHost& host, const queue::Page& page) con
                                     loop_.now() < background_at_ + kGapMaxMs);
 }
 
-bool PageReads::try_start(QueueHost& host, const queue::Page& page) {
-  const auto claim = paging_of(loop_).claim_read(page.memory_to_read(), host.is_awaited());
+bool PageReads::try_start(QueueHost& host, const queue::Page& page, MonotonicMs waited_ms) {
+  constexpr MonotonicMs kOtherReadsMs = 250;
+  constexpr MonotonicMs kStarvingMs = 2000;
+  // One client that does not read must not take the reserves with many queues. The reads that are
+  // under way may yet show that it is congested.
+  const bool is_flowing = host.is_awaited() && !host.has_only_congested_readers();
+  const bool is_certain = queue::MemoryClaim::used(queue::MemoryPool::kBudget) == 0 ||
+                          waited_ms >= kOtherReadsMs ||
+                          loop_.now() >= paging_of(loop_).awaited_read_at() + kOtherReadsMs;
+  const auto claim = paging_of(loop_).claim_read(page.memory_to_read(), is_flowing,
+                                                 !host.is_awaited() || (is_flowing && is_certain));
+  if (!claim && is_flowing && waited_ms >= kStarvingMs) paging_of(loop_).note_starving_client();
   if (claim) store_of(loop_).page_in(host.store_key(), page.number, claim);
   if (claim && !host.is_awaited()) {
     background_ = claim;
@@ -58,7 +68,7 @@ void PageReads::retry() {
       host->store_answered(*effects);
     } else if (is_too_early(*host, *page)) {
       waiting_.push_back(request);
-    } else if (try_start(*host, *page)) {
+    } else if (try_start(*host, *page, loop_.now() - request.since)) {
       pause_ms_ = 1;
     } else {
       waiting_.push_back(request);

@@ -28,11 +28,12 @@ class PageReads {
   struct Request {
     QueueId queue;
     queue::PageNumber page = 0;
+    MonotonicMs since = 0;
   };
 
   // The page would only wait in memory for the dead letters of other queues.
   bool is_too_early(const QueueHost& host, const queue::Page& page) const;
-  bool try_start(QueueHost& host, const queue::Page& page);
+  bool try_start(QueueHost& host, const queue::Page& page, MonotonicMs waited_ms);
   void retry();
 
   Loop& loop_;

@@ -51,8 +51,11 @@ void Paging::set_plan(const MemoryPlan& plan) {
   plan_ = plan;
   streams_of(loop_).budget =
       std::clamp<std::uint64_t>(plan.paging_budget / 16, 512U << 10, 8U << 20);
-  streams_of(loop_).has_memory = [this] {
+  streams_of(loop_).has_memory = [this](const void* cookie) {
     measure();
+    if (static_cast<const ConsumerLink*>(cookie)->is_congested())
+      return used() < std::midpoint(plan_.paging_budget, plan_.delivery_budget);
+    if (measured_ >= plan_.read_budget) note_starving_client();
     return used() < plan_.read_budget;
   };
 }
@@ -83,8 +86,8 @@ bool Paging::may_read_ahead(std::uint64_t bytes) const {
   return used() + bytes <= budget() + (alarm_ ? 0 : budget() / kBudgetPart);
 }
 
-std::shared_ptr<const queue::MemoryClaim> Paging::claim_read(std::uint64_t bytes,
-                                                             bool is_awaited) const {
+std::shared_ptr<const queue::MemoryClaim> Paging::claim_read(std::uint64_t bytes, bool is_awaited,
+                                                             bool may_use_reserve) const {
   loop_.assert_home();
   using queue::MemoryClaim;
   using enum queue::MemoryPool;
@@ -97,7 +100,11 @@ std::shared_ptr<const queue::MemoryClaim> Paging::claim_read(std::uint64_t bytes
   };
   const std::uint64_t limit =
       is_awaited ? plan_.read_budget : std::midpoint(plan_.delivery_budget, plan_.read_budget);
-  if (auto claimed = claim(kBudget, limit - std::min(limit, measured_))) return claimed;
+  if (auto claimed = claim(kBudget, limit - std::min(limit, measured_))) {
+    if (is_awaited) signals_->awaited_read_at = loop_.now();
+    return claimed;
+  }
+  if (!may_use_reserve) return nullptr;
   if (bytes > plan_.read_reserve / 4)
     return is_awaited || used() < limit ? claim(kLargeReserve, bytes) : nullptr;
   return claim(kReserve, is_awaited ? plan_.read_reserve : plan_.read_reserve / 4);
@@ -106,6 +113,13 @@ std::shared_ptr<const queue::MemoryClaim> Paging::claim_read(std::uint64_t bytes
 void Paging::note_starving() {
   loop_.assert_home();
   signals_->starving_until = loop_.now() + kInVainMost;
+}
+
+void Paging::note_starving_client() {
+  loop_.assert_home();
+  // A stream tries again once a second.
+  constexpr MonotonicMs kValidMs = 1500;
+  signals_->client_starves_until = loop_.now() + kValidMs;
 }
 
 void Paging::wake_other_loops() {
@@ -127,7 +141,6 @@ void Paging::page_out() {
                   (memory_low_ && held > plan_.delivery_budget / 2) ||
                   (holds_deliveries_ && held > plan_.delivery_budget / kBudgetPart * 7));
   is_store_behind_ = journal_of(loop_).commit_point().store().journal_overflows() ||
-
                      (is_far_over_ && disk_budget_of(loop_).writes_pages());
   HomeQueues& queues = queues_of(loop_);
   if (queues.budget().holds_publishers())

@@ -55,16 +55,25 @@ class Paging {
   // Reading ahead stays far below the memory at which publishers are held.
   bool may_read_ahead(std::uint64_t bytes) const;
   // Null: there is no memory for a read of that size now. `is_awaited`: a client waits for it.
-  std::shared_ptr<const queue::MemoryClaim> claim_read(std::uint64_t bytes, bool is_awaited) const;
+  std::shared_ptr<const queue::MemoryClaim> claim_read(std::uint64_t bytes, bool is_awaited,
+                                                       bool may_use_reserve) const;
+  // When a read that a client waits for last began within the budget, on any loop.
+  MonotonicMs awaited_read_at() const { return signals_->awaited_read_at; }
   // Reads have been waiting for a while. All loops then give up whatever they can.
   void note_starving();
+  // A client that reads its socket gets nothing for lack of memory. This holds on all loops, for
+  // a little more than a second.
+  void note_starving_client();
+  bool has_starving_client() const { return loop_.now() < signals_->client_starves_until; }
   bool is_far_over_budget() const { return is_far_over_; }
   const queue::PageSizes& page_sizes() const { return plan_.pages; }
 
  private:
-  // What the loops tell each other. All three are times.
+  // What the loops tell each other. All are times.
   struct Signals {
+    std::atomic<MonotonicMs> awaited_read_at{0};
     std::atomic<MonotonicMs> starving_until{0};
+    std::atomic<MonotonicMs> client_starves_until{0};
     std::atomic<MonotonicMs> crowded_until{0};  // see LoopBudget::holds_publishers()
     std::atomic<MonotonicMs> next_wake_up{0};
   };

@@ -260,6 +260,14 @@ bool QueueHost::is_awaited() const {
   return stream_ || core_.consumers().any_ready() || !gets_.empty() || is_draining();
 }
 
+bool QueueHost::has_only_congested_readers() const {
+  loop_.assert_home();
+  if (stream_ || !gets_.empty() || is_draining() || !core_.consumers().any_ready()) return false;
+  return !core_.consumers().any_ready([](const queue::QueueConsumer& consumer) {
+    return !static_cast<const ConsumerLink*>(consumer.cookie)->is_congested();
+  });
+}
+
 std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
   loop_.assert_home();
   // A page that was read for a client must stay in memory until that client has got its messages.

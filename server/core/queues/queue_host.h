@@ -181,6 +181,8 @@ class QueueHost final : public queue::store::StoredQueue {
   std::uint64_t backlog_bytes() const { return core_.backlog_bytes(); }
   // Whether somebody would take a message now, if it were in memory.
   bool is_awaited() const;
+  // It is awaited only by consumers for which ConsumerLink::is_congested() holds.
+  bool has_only_congested_readers() const;
   // Moves about `bytes` of ready messages to the disk, and returns how many bytes it moved.
   std::uint64_t page_out(std::uint64_t bytes, queue::PageSizes sizes);
   // For a clean shutdown, after the last delivery. Messages that were never delivered will not be
