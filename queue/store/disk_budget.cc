@@ -13,6 +13,7 @@ void DiskBudget::note_free(std::uint64_t free, std::uint64_t limit) {
   };
   headroom_ = as_signed(free) - as_signed(limit);
   optional_bytes_ = 0;
+  stream_floor_ = std::min(limit / 4, 4 * usual_file_bytes_);
   is_short_ = free < std::max(std::min(limit, kMoveFloorMax), 4 * usual_file_bytes_);
   is_very_short_ = free < std::min(limit / 2, kMoveFloorMax);
 }
@@ -45,6 +46,8 @@ bool DiskBudget::fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) con
       const Disk::Space left = space();
       return left.free > total + journal_.file_bytes() && left.file_max / 2 > bytes;
     }
+    case DiskUse::kStream:
+      return space().free > total + stream_floor_;
     case DiskUse::kMove:
       // A saved state writes a message that is under way once more; see HeldRecords.
       return fits_journal(is_small(total) ? total : 2 * total);

@@ -13,6 +13,7 @@ namespace leveret::queue::store {
 enum class DiskUse : std::uint8_t {
   kOptional,        // a discarded message that is kept
   kPublish,         // Its publisher is also blocked by the disk alarm.
+  kStream,          // messages of a stream that leave the journal for its own files
   kMove,            // a dead letter, a delayed message that is due, or a changed message
   kReturn,          // the delivery count of a returned message
   kFreeingPages,    // messages that leave an old journal file for pages
@@ -69,6 +70,7 @@ class DiskBudget {
   std::atomic<int> full_{0};
   std::atomic<int> page_writes_{0};
   std::atomic<std::int64_t> headroom_{INT64_MAX / 2};
+  std::atomic<std::uint64_t> stream_floor_{0};  // the free bytes that streams leave
   std::atomic<bool> is_short_{false};
   std::atomic<bool> is_very_short_{false};
   std::atomic<std::uint64_t> optional_bytes_{0};  // claimed since note_free()

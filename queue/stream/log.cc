@@ -92,8 +92,7 @@ void Log::plan_write() {
                                             (rolls_ || segments_.back().bytes >= segment_bytes()));
   write_ = {
       begins ? Segment{id_, stored_.end, 0, shared_.store.options.random()} : segments_.back(), {}};
-  if (write_->to.messages == 0) segment_began_ms_ = tail_.front()->frontier.time_ms;
-  rolls_ = false;
+
   std::uint64_t size = 0;
   for (std::size_t i = 0; i < due_chunks_ && tail_[i]->frontier.end <= committed_; ++i) {
     write_->chunks.push_back(tail_[i]);
@@ -102,9 +101,22 @@ void Log::plan_write() {
         write_->to.bytes + size >= segment_bytes())
       break;
   }
+  // The next tick tries again. Until then the journal keeps the messages.
+  if (!shared_.store.has_room(size)) return write_.reset();
+  if (write_->to.messages == 0) segment_began_ms_ = tail_.front()->frontier.time_ms;
+  rolls_ = false;
   // A busy stream then reuses the same few pages, and displaces nothing else from the cache.
   if (has_consumers_ && size >= shared_.budget / 16 && shared_.clock.now_ms() >= keep_cached_until_)
     write_->cache = PageCache::kDrop;
+  start_write();
+}
+
+void Log::roll_now() {
+  tail_.push_front(std::make_shared<Chunk>(Chunk{stored_.end, stored_}));
+  shared_.unwritten_bytes += bytes_on_disk(*tail_.front());
+  ++full_chunks_;
+  ++due_chunks_;
+  write_ = {Segment{id_, stored_.end, 0, shared_.store.options.random()}, {tail_.front()}};
   start_write();
 }
 
@@ -112,8 +124,15 @@ void Log::start_write() {
   write_failed_ = false;
   run_on(
       shared_.store.writer,
-      [&disk = shared_.store.disk, write = *write_] {
-        return append_chunks(disk, write.to, write.chunks, write.cache);
+      [&store = shared_.store, write = *write_, frees_space = must_free_last()] {
+        DiskResult<Segment> result = write.to;
+        const auto append = [&] {
+          result = append_chunks(store.disk, write.to, write.chunks, write.cache);
+          return result || !result.error().disk_full();
+        };
+        if (!append() && frees_space)
+          store.options.reserve->lend(store::Reserve::For::kDefinitions, 0, append);
+        return result;
       },
       [this](const DiskResult<Segment>& extended) {
         if (extended) return finish_write(*extended);

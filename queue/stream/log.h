@@ -87,7 +87,7 @@ class Log : public std::enable_shared_from_this<Log> {
   // Must be called about once a second while needs_ticks() is true.
   void tick();
   bool needs_ticks() const {
-    return !tail_.empty() ||
+    return !tail_.empty() || is_last_too_large(settings_) ||
            (stored_messages_ > 0 && (settings_.max_age_ms || settings_.key_ttl_ms));
   }
   // Removes the stream's files. Nothing else may be called afterwards.
@@ -120,11 +120,18 @@ class Log : public std::enable_shared_from_this<Log> {
   // Has all closed chunks written as soon as they are committed.
   void end_batch();
   void plan_write();
+  // Begins a new segment without messages, ahead of the tail. REQUIRES: no write is running.
+  void roll_now();
   void start_write();
   void finish_write(const Segment& extended);
   void report(const std::vector<Damage>& damages);
 
-  std::uint64_t segment_bytes() const;
+  std::uint64_t segment_bytes() const { return segment_bytes(settings_); }
+  std::uint64_t segment_bytes(const config::QueueSettings& settings) const;
+  // The last segment alone exceeds the size limit, and was written under a larger one.
+  bool is_last_too_large(const config::QueueSettings& settings) const;
+  // Retention would drop the last segment if there were another, and the disk needs the space.
+  bool must_free_last() const;
   // Returns how many of the oldest segments exceed the retention limits.
   std::size_t segments_to_drop(const config::QueueSettings& settings) const;
   // Removes the segments with the indexes [from, to) from the list and from the disk.

@@ -12,15 +12,15 @@
 
 namespace leveret::queue::stream {
 
-std::uint64_t Log::segment_bytes() const {
+std::uint64_t Log::segment_bytes(const config::QueueSettings& settings) const {
   // The default is RabbitMQ's. It is lowered where the stream could otherwise grow far beyond its
   // size limit.
   const std::int64_t usual = std::clamp<std::int64_t>(
-      settings_.max_length_bytes.value_or(INT64_MAX) / 8, 1'000'000, 500'000'000);
+      settings.max_length_bytes.value_or(INT64_MAX) / 8, 1'000'000, 500'000'000);
   // Segments have a minimum size, because each costs two files and a sync.
   constexpr std::int64_t kBytesMin = 1000;
   return std::min(
-      static_cast<std::uint64_t>(std::max(settings_.segment_bytes.value_or(usual), kBytesMin)),
+      static_cast<std::uint64_t>(std::max(settings.segment_bytes.value_or(usual), kBytesMin)),
       shared_.store.options.segment_bytes_max);
 }
 
@@ -47,6 +47,7 @@ std::uint64_t Log::would_drop(const config::QueueSettings& settings) const {
   if (settings.max_age_ms && frontier().time_ms < shared_.clock.wall_ms() - *settings.max_age_ms)
     return messages();
   std::size_t count = segments_to_drop(settings);
+  if (shared_.store.is_disk_low() && is_last_too_large(settings)) count = segments_.size();
   if (settings.max_age_ms && stored_.time_ms < shared_.clock.wall_ms() - *settings.max_age_ms)
     count = segments_.size();
   std::uint64_t sum = 0;
@@ -68,6 +69,21 @@ void Log::drop_segments(std::size_t from, std::size_t to) {
 
 void Log::drop_old() {
   if (!compaction_) drop_segments(0, segments_to_drop(settings_));
+}
+
+bool Log::is_last_too_large(const config::QueueSettings& settings) const {
+  if (segments_.empty() || segments_.back().messages < 2) return false;
+  const std::uint64_t size = segments_.back().bytes;
+  return std::cmp_greater(size, settings.max_length_bytes.value_or(INT64_MAX)) &&
+         size > 2 * segment_bytes(settings);
+}
+
+bool Log::must_free_last() const {
+  if (!shared_.store.is_disk_low() || segments_.empty() || segments_.back().messages == 0)
+    return false;
+  return is_last_too_large(settings_) ||
+         (settings_.max_age_ms &&
+          stored_.time_ms < shared_.clock.wall_ms() - *settings_.max_age_ms);
 }
 
 bool Log::is_time_to_roll() const {
@@ -97,6 +113,7 @@ bool Log::has_waited_enough() const {
 
 void Log::tick() {
   if (write_failed_) start_write();
+  if (!write_ && must_free_last()) return roll_now();
   rolls_ = rolls_ || is_time_to_roll();
   // An idle stream needs an empty chunk to begin a new segment.
   if (rolls_ && tail_.empty()) open_chunk();

@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "protocol/base/mutex.h"
+#include "queue/store/disk_budget.h"
+#include "queue/store/reserve.h"
 #include "queue/store/worker.h"
 #include "queue/stream/survey.h"
 
@@ -24,6 +26,9 @@ class StreamStore {
     std::function<void(const Damage&)> on_damage;
     std::function<void(const std::string&)> on_disk_trouble;  // The operation will be retried.
     std::function<void(const std::string&)> on_failed;  // Nothing can be made durable any more.
+    // Both or neither. They must outlive the store.
+    const store::DiskBudget* budget = nullptr;
+    store::Reserve* reserve = nullptr;
   };
 
   // Reads have their own worker, so that they never wait for a sync. Throws std::runtime_error if
@@ -49,6 +54,15 @@ class StreamStore {
   // Reports a failed write. A full disk is treated as temporary, and any other error stops the
   // broker.
   void report(const DiskFailure& error) const;
+
+  bool has_room(std::uint64_t bytes) const {
+    return options.budget == nullptr || options.budget->has_room(store::DiskUse::kStream, bytes);
+  }
+  // Publishers are blocked for lack of disk space.
+  bool is_disk_low() const {
+    return options.budget != nullptr &&
+           (options.budget->headroom() < 0 || options.budget->is_full());
+  }
 
   Disk& disk;
   store::Worker& writer;

@@ -151,7 +151,8 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
         *disk_, *stream_writer_, *stream_reader_,
         queue::stream::StreamStore::Options{options.segment_bytes, queue::store::draw_random,
                                             options.on_damage, options.on_disk_trouble,
-                                            options.on_failed});
+                                            options.on_failed, &store_->budget(),
+                                            &store_->journal().reserve()});
   } catch (const std::runtime_error& error) {
     throw std::runtime_error("data directory " + directory + ": " + error.what());
   }
