@@ -119,6 +119,10 @@ const std::vector<std::shared_ptr<History>>& Router::histories() const {
   return context_->histories;
 }
 
+void Router::forget_histories() {
+  context_->histories.clear();
+}
+
 std::shared_ptr<DeduplicationClaims> Router::take_claims() {
   return std::move(context_->claims);
 }

@@ -112,6 +112,8 @@ class Router {
                      std::vector<QueueId>* queues);
   // Those that are to remember the message of the last route().
   const std::vector<std::shared_ptr<History>>& histories() const;
+  // Lets go of them, so that an idle router does not keep the history of a deleted exchange.
+  void forget_histories();
   // What the message of the last route() has found in deduplicating exchanges; null if it has met
   // none. Claims that nobody takes are released by the next route().
   std::shared_ptr<DeduplicationClaims> take_claims();

@@ -12,6 +12,7 @@
 #include "queue/store/open_record.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/paging.h"
 #include "server/core/queues/stream_host.h"
 #include "server/runtime/loop/call.h"
 
@@ -82,7 +83,33 @@ void browse_batch(Loop& home, const QueueId& queue, queue::Cursor cursor, std::s
   store_of(home).read_page(host->store_key(), seen.page->location, read);
 }
 
+void QueueBrowser::claim_memory() {
+  constexpr std::uint64_t kLargeBytes = std::uint64_t{1} << 20;
+  // The previous message, the next one, and their text.
+  constexpr std::uint64_t kCopies = 4;
+  // An operator must be able to inspect a broker that is short of memory.
+  constexpr MonotonicMs kWaitMaxMs = 5000;
+  for (const MonotonicMs end = home_.clock().now_ms() + kWaitMaxMs;;) {
+    with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
+      const std::uint64_t size = host.counts().ready_bytes / (host.counts().ready + 1);
+      Paging& paging = paging_of(home_);
+      paging.measure();
+      if (size < kLargeBytes || home_.now() >= end) {
+        claim_.emplace();
+      } else if (auto claim =
+                     paging.claim_read(std::min(kCopies * size, 2 * paging.plan().read_reserve),
+                                       /*is_awaited=*/true, /*may_use_reserve=*/false)) {
+        claim_ = std::move(claim);
+      }
+      done(true);
+    });
+    if (claim_) return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+}
+
 std::vector<queue::Entry> QueueBrowser::next() {
+  if (!claim_) claim_memory();
   std::vector<queue::Entry> entries;
   for (bool more = !held_after_; more && entries.empty();) {
     with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {

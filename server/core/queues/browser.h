@@ -12,6 +12,7 @@
 
 #include "config/model/arguments.h"
 #include "queue/command_types.h"
+#include "queue/memory_claim.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -62,12 +63,15 @@ class QueueBrowser {
                        const std::string& user = "");
 
  private:
+  // For a queue of large messages: waits a while until there is memory for working with them.
+  void claim_memory();
   std::vector<queue::Entry> next_of_stream();
 
   Loop& home_;
   const QueueId queue_;
   queue::Cursor cursor_;
   std::uint64_t offset_ = 0;
+  std::optional<std::shared_ptr<const queue::MemoryClaim>> claim_;  // set by claim_memory()
   struct Move;
   std::shared_ptr<Move> move_;                        // see begin_move()
   std::optional<std::uint64_t> stream_end_;           // at the first call

@@ -179,8 +179,11 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   if (routed.claims && all_store_everything(vhost, *queues)) routed.claims->note_durable();
   // Nobody learns whether the queues accept a replayed message.
   if (source == kHistoryReplay && routed.claims) routed.claims->decide(!queues->empty());
-  const Histories& histories = routes_of(loop).router().histories();
-  if (!histories.empty() && source != kHistoryReplay) routed.histories = histories;
+  const auto& histories = routes_of(loop).router().histories();
+  if (!histories.empty()) [[unlikely]] {
+    if (source != kHistoryReplay) routed.histories.assign(histories.begin(), histories.end());
+    routes_of(loop).router().forget_histories();
+  }
 
   const exchange::RouteTables& tables = vhost.routes->tables();
   if (source == kClient && routed.delayed && (request.mandatory || tables.routers > 0))

@@ -36,8 +36,22 @@ void MessageHistory::add(const queue::MessageRef& message, std::uint64_t routes)
   // A later binding decides where the message goes, not its sender.
   queue::MessageRef replayed = queue::without_verified_sender(message);
   const Lock lock(mutex_);
+  bytes_ += replayed->image_size();
+  total_ += replayed->image_size();
   messages_.emplace_back(std::move(replayed), routes);
-  if (messages_.size() > length_) messages_.pop_front();
+  // A small history does not suffer from the large ones.
+  constexpr std::uint64_t kAlwaysBytes = std::uint64_t{256} * 1024;
+  while (messages_.size() > length_ || (total_ > limit_ && bytes_ > kAlwaysBytes)) forget_oldest();
+}
+
+void MessageHistory::forget_oldest() {
+  bytes_ -= messages_.front().first->image_size();
+  total_ -= messages_.front().first->image_size();
+  messages_.pop_front();
+}
+
+MessageHistory::~MessageHistory() {
+  total_ -= bytes_;
 }
 
 std::vector<queue::MessageRef> MessageHistory::before(std::uint64_t routes) const {
@@ -52,7 +66,8 @@ std::vector<queue::MessageRef> MessageHistory::before(std::uint64_t routes) cons
 void remember(const Histories& histories, const queue::MessageRef& message, std::uint64_t routes) {
   // MessageHistory is the only kind of History that exchanges are given.
   for (const auto& history : histories) {
-    static_cast<MessageHistory&>(*history).add(message, routes);
+    if (const auto alive = history.lock())
+      static_cast<MessageHistory&>(*alive).add(message, routes);
   }
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -22,6 +23,11 @@ class Loop;
 class MessageHistory final : public exchange::History {
  public:
   explicit MessageHistory(std::size_t length) : length_(length) {}
+  ~MessageHistory() override;
+
+  // For all histories of the process, in bytes. Beyond it, the one that grows forgets its oldest
+  // messages early.
+  static void set_memory_limit(std::uint64_t bytes) { limit_ = bytes; }
 
   // `routes`: the version of the routes that the message was routed by.
   void add(const queue::MessageRef& message, std::uint64_t routes);
@@ -29,12 +35,18 @@ class MessageHistory final : public exchange::History {
   std::vector<queue::MessageRef> before(std::uint64_t routes) const;
 
  private:
+  void forget_oldest() LV_REQUIRES(mutex_);
+
+  static inline std::atomic<std::uint64_t> limit_{UINT64_MAX};
+  static inline std::atomic<std::uint64_t> total_{0};
   mutable Mutex mutex_;
+  std::uint64_t bytes_ LV_GUARDED_BY(mutex_) = 0;
   const std::size_t length_;
   std::deque<std::pair<queue::MessageRef, std::uint64_t>> messages_ LV_GUARDED_BY(mutex_);
 };
 
-using Histories = std::vector<std::shared_ptr<exchange::History>>;
+// A publisher may keep these for long, and the memory of a deleted exchange must come back.
+using Histories = std::vector<std::weak_ptr<exchange::History>>;
 
 // Has them remember the message.
 void remember(const Histories& histories, const queue::MessageRef& message, std::uint64_t routes);

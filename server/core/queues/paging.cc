@@ -8,6 +8,7 @@
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/message_history.h"
 #include "server/core/queues/stream_host.h"
 
 namespace leveret::server {
@@ -49,6 +50,7 @@ Paging::Paging(Loop& loop)
 void Paging::set_plan(const MemoryPlan& plan) {
   loop_.assert_home();
   plan_ = plan;
+  MessageHistory::set_memory_limit(plan.histories);
   streams_of(loop_).budget =
       std::clamp<std::uint64_t>(plan.paging_budget / 16, 512U << 10, 8U << 20);
   streams_of(loop_).has_memory = [this](const void* cookie) {

@@ -62,6 +62,7 @@ MemoryPlan plan_memory(const config::Limits& limits, std::uint64_t available) {
   plan.message = std::min(limits.max_message_size, available / kMessagePart);
   plan.gathers = limits.gather_memory_bytes.value_or(
       std::clamp(plan.watermark / kGatherPart, kMebibyte, 128 * kMebibyte));
+  plan.histories = plan.delivery_budget / 2;
   plan.unread_output = std::max(plan.watermark / kOutputPart, kOutputLeast);
   plan.unread_replies = plan.unread_output / 2;
   return plan;

@@ -41,6 +41,8 @@ struct MemoryPlan {
   std::uint64_t message = 128u << 20;
   // Open gathers with the replies that they have collected. These cannot move to the disk.
   std::uint64_t gathers = 128u << 20;
+  // The messages that x-recent-history exchanges remember, which cannot either.
+  std::uint64_t histories = ~std::uint64_t{0};
   // Output that the sockets of all clients have not taken. With more, output buffers are small.
   std::uint64_t unread_output = ~std::uint64_t{0};
   // The direct replies and returns in that output. With more, their publishers are throttled.
