@@ -189,6 +189,28 @@ def late_readers(container, kind, is_shared):
         list(pool.map(lambda client: client.send(ack_frame(client.answer("deliver")[1])), clients))
 
 
+def stalled_client(container):
+    """One connection consumes from many queues and reads nothing."""
+    names = [f"device-{number}" for number in range(container.limit // (8 * MEBI))]
+    container.declare("jobs", *names)
+    for name in ["jobs", "jobs", *names]:
+        container.publish(Publish("", name).frames(bytes(4 * MEBI)), 2)
+    container.crash()
+    stalled = container.client()
+    stalled.call("basic.qos", prefetch_count=1)
+    for name in names:
+        stalled.method("basic.consume", queue=name)
+    time.sleep(1)
+    container.drain("jobs", 4)
+    assert stalled.answer("deliver")
+
+
+def recent_history(container):
+    container.client().call("exchange.declare", exchange="recent", type="x-recent-history",
+                            arguments={"x-recent-history-length": 1000})
+    container.publish(Publish("recent", "").frames(bytes(MEBI)), container.limit // MEBI)
+
+
 def large_publishers(container):
     container.declare("jobs")
     frames, count = Publish("", "jobs").frames(bytes(6 * MEBI)), container.limit // (4 * MEBI)
@@ -221,6 +243,7 @@ CASES = {
     "expiry-100k": (expiry_wave, 100000, 100), "expiry-16": (expiry_wave, 16, 5000),
     "readers-shared": (late_readers, "classic", True), "readers": (late_readers, "classic", False),
     "readers-streams": (late_readers, "stream", True), "publishers": (large_publishers,),
+    "stalled-client": (stalled_client,), "history": (recent_history,),
 }
 
 

@@ -264,3 +264,42 @@ def test_settled_amqp10_messages_outlast_their_blocked_publisher(small_disk, con
     channel.await_ready(queue, 512)
     filler.unlink()
     channel.await_ready(queue, 520)
+
+
+@ROOT_ONLY
+@pytest.mark.parametrize("retention", [{"max-length-bytes": 5 * MIB}, {"max-age": "1s"}], ids=["size", "age"])
+def test_a_lower_retention_frees_a_full_disk(small_disk, connect, retention):
+    channel = connect(small_disk.address).channel()
+    channel.queue("events", durable=True, arguments={"x-queue-type": "stream"})
+    sent = publish_until_blocked(channel, "events")
+    filler = fill_up(small_disk, 0)
+    Api(small_disk)("PUT", "policies/%2F/short", {"pattern": "^events$", "definition": retention})
+    eventually(lambda: free_mib(small_disk) > 40)
+    filler.unlink()
+    channel.sync()
+    channel.connection.close()
+    small_disk.stop()
+    channel = connect(small_disk.start().address).channel()
+    channel.call("basic.qos", prefetch_count=1)
+    channel.consume("events")
+    channel.publish("", "events", b"next")
+    assert channel.delivery().properties["headers"]["x-stream-offset"] == sent
+
+
+@ROOT_ONLY
+def test_dead_letters_for_streams_leave_space_for_consumers(small_disk, connect):
+    channel = connect(small_disk.address).channel()
+    channel.queue("jobs", durable=True, arguments={"x-dead-letter-exchange": "amq.fanout"})
+    for name in "abcd":
+        channel.queue(name, durable=True, arguments={"x-queue-type": "stream"})
+        channel.bind(name, "amq.fanout")
+    sent = publish_until_blocked(channel, "jobs", delivery_mode=2)
+    Api(small_disk)("PUT", "policies/%2F/short", {"pattern": "^jobs$", "definition": {"message-ttl": 1}})
+    eventually(lambda: free_mib(small_disk) < LIMIT_MIB / 2)
+    time.sleep(1)
+    assert "No space left" not in small_disk.output()
+    other = connect(small_disk.address).channel()
+    for name in "bcd":
+        other.call("queue.delete", queue=name)
+    # The publisher has up to four messages that the broker has not read.
+    eventually(lambda: other.ready("a") >= sent - 4)
