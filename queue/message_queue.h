@@ -249,6 +249,8 @@ class MessageQueue {
   void on_timer(MonotonicMs now, Effects* effects);
   // Null unless dead letters wait for room. The next on_timer() must then be followed by pump().
   const HeldDeaths* held_deaths() const { return held_deaths_.get(); }
+  // The messages of the next page are likely to be dead-lettered.
+  bool reads_dead_letters() const;
   // While this is true, dead letters wait as on a full disk. Returns whether it has changed.
   bool set_awaits_target(bool awaits) { return std::exchange(awaits_target_, awaits) != awaits; }
 

@@ -67,6 +67,10 @@ void MessageQueue::limit_held_deaths() {
   consumers_.set_queue_paused(settings_.paused || has_too_many_held());
 }
 
+bool MessageQueue::reads_dead_letters() const {
+  return has_due_letters() || (settings_.dead_letter_exchange && exceeds_limits());
+}
+
 bool MessageQueue::has_due_letters() const {
   return settings_.dead_letter_exchange && (held_deaths_ || paged_.unread_due().at != kNever);
 }

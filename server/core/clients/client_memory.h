@@ -8,11 +8,12 @@ namespace leveret::server {
 // Memory that cannot be paged out, and that is freed only when a client acts.
 enum class ClientMemory : std::uint8_t {
   kTransactions,
-  kOutput,       // of connections whose socket takes no more
-  kReplies,      // the part of kOutput that no queue can hold back: direct replies and returns
-  kAlarmInput,   // messages that had credit before the present alarm, and have arrived during it
-  kParkedInput,  // more such messages, for which the disk has no room
-  kLargeInput,   // see LargeInput
+  kOutput,        // of connections whose socket takes no more
+  kOutputCopies,  // the part of kOutput that shares no memory with messages
+  kReplies,       // the part of kOutput that no queue can hold back: direct replies and returns
+  kAlarmInput,    // messages that had credit before the present alarm, and have arrived during it
+  kParkedInput,   // more such messages, for which the disk has no room
+  kLargeInput,    // see LargeInput
 };
 
 // One owner's part of the process-wide total of a kind of ClientMemory, in bytes. The destructor
@@ -42,6 +43,7 @@ class MemoryShare {
 
 using TransactionShare = MemoryShare<ClientMemory::kTransactions>;
 using OutputShare = MemoryShare<ClientMemory::kOutput>;
+using OutputCopyShare = MemoryShare<ClientMemory::kOutputCopies>;
 using ReplyShare = MemoryShare<ClientMemory::kReplies>;
 using AlarmInputShare = MemoryShare<ClientMemory::kAlarmInput>;
 using ParkedInputShare = MemoryShare<ClientMemory::kParkedInput>;

@@ -38,6 +38,7 @@ void ClientOutput::account(std::uint64_t budget) {
   reply_bytes_ = std::min({reply_bytes_, replies_end_, size()});
   reply_share_.set(reply_bytes_ >= kReplyBacklogMin ? reply_bytes_ : 0);
   share_.set(empty() ? 0 : queue_.memory());
+  copy_share_.set(empty() ? 0 : buffer().capacity());
   limit_ = OutputShare::total() > budget ? std::min(usual_limit_, kSmallLimit) : usual_limit_;
 }
 

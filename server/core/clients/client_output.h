@@ -95,6 +95,7 @@ class ClientOutput {
   std::size_t reply_bytes_ = 0;  // at most so many bytes of the queue are from note_reply()
   std::size_t replies_end_ = 0;  // the position in the queue behind the last of them
   OutputShare share_;
+  OutputCopyShare copy_share_;
   ReplyShare reply_share_;
   std::size_t unasked_ = 0;       // since little waited last
   std::size_t recent_bytes_ = 0;  // written; see tick()

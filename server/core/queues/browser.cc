@@ -98,7 +98,7 @@ void QueueBrowser::claim_memory() {
         claim_.emplace();
       } else if (auto claim =
                      paging.claim_read(std::min(kCopies * size, 2 * paging.plan().read_reserve),
-                                       /*is_awaited=*/true, /*may_use_reserve=*/false)) {
+                                       /*is_awaited=*/true, Paging::Reserves::kNone)) {
         claim_ = std::move(claim);
       }
       done(true);

@@ -39,8 +39,12 @@ bool PageReads::try_start(QueueHost& host, const queue::Page& page, MonotonicMs 
   const bool is_certain = queue::MemoryClaim::used(queue::MemoryPool::kBudget) == 0 ||
                           waited_ms >= kOtherReadsMs ||
                           loop_.now() >= paging_of(loop_).awaited_read_at() + kOtherReadsMs;
-  const auto claim = paging_of(loop_).claim_read(page.memory_to_read(), is_flowing,
-                                                 !host.is_awaited() || (is_flowing && is_certain));
+  using enum Paging::Reserves;
+  // Dead letters may have to wait until their target queue has been read, which needs memory too.
+  const Paging::Reserves reserves = host.core().reads_dead_letters() ? kHalf : kAll;
+  const auto claim = paging_of(loop_).claim_read(
+      page.memory_to_read(), is_flowing,
+      !host.is_awaited() || (is_flowing && is_certain) ? reserves : kNone);
   if (!claim && is_flowing && waited_ms >= kStarvingMs) paging_of(loop_).note_starving_client();
   if (claim) store_of(loop_).page_in(host.store_key(), page.number, claim);
   if (claim && !host.is_awaited()) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "queue/memory_count.h"
+#include "server/core/clients/client_memory.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/home_queues.h"
@@ -77,6 +78,10 @@ std::uint64_t Paging::used() const {
   return measured_ + queue::MemoryClaim::used(queue::MemoryPool::kBudget);
 }
 
+std::uint64_t Paging::output_copies() const {
+  return std::min(OutputCopyShare::total(), plan_.unread_output);
+}
+
 std::uint64_t Paging::budget() const {
   // What else takes memory is not known, but messages can make room for it.
   return memory_low_ ? plan_.paging_budget / 2 : plan_.paging_budget;
@@ -89,7 +94,7 @@ bool Paging::may_read_ahead(std::uint64_t bytes) const {
 }
 
 std::shared_ptr<const queue::MemoryClaim> Paging::claim_read(std::uint64_t bytes, bool is_awaited,
-                                                             bool may_use_reserve) const {
+                                                             Reserves reserves) const {
   loop_.assert_home();
   using queue::MemoryClaim;
   using enum queue::MemoryPool;
@@ -100,16 +105,21 @@ std::shared_ptr<const queue::MemoryClaim> Paging::claim_read(std::uint64_t bytes
     if (MemoryClaim::used(pool) > room) claimed.reset();
     return claimed;
   };
-  const std::uint64_t limit =
-      is_awaited ? plan_.read_budget : std::midpoint(plan_.delivery_budget, plan_.read_budget);
-  if (auto claimed = claim(kBudget, limit - std::min(limit, measured_))) {
+  const std::uint64_t background = std::midpoint(plan_.delivery_budget, plan_.read_budget);
+  const std::uint64_t limit = is_awaited ? plan_.read_budget : background;
+  if (auto claimed = claim(kBudget, limit - std::min(limit, measured_ + output_copies()))) {
     if (is_awaited) signals_->awaited_read_at = loop_.now();
     return claimed;
   }
-  if (!may_use_reserve) return nullptr;
-  if (bytes > plan_.read_reserve / 4)
-    return is_awaited || used() < limit ? claim(kLargeReserve, bytes) : nullptr;
-  return claim(kReserve, is_awaited ? plan_.read_reserve : plan_.read_reserve / 4);
+  if (reserves == Reserves::kNone) return nullptr;
+  if (bytes > plan_.read_reserve / 4) {
+    if (is_awaited && reserves == Reserves::kAll) return claim(kLargeReserve, bytes);
+    // A dead letter may keep its memory for long, so it overdraws the budget instead.
+    return used() < background ? claim(kBudget, background - measured_ + bytes) : nullptr;
+  }
+  return claim(kReserve, plan_.read_reserve / (!is_awaited                   ? 4
+                                               : reserves == Reserves::kHalf ? 2
+                                                                             : 1));
 }
 
 void Paging::note_starving() {
@@ -139,9 +149,10 @@ void Paging::page_out() {
   const std::uint64_t held = used();
   const std::uint64_t allowed = budget();
   is_far_over_ = held > allowed + allowed / 4;
-  hold_deliveries(held > plan_.delivery_budget ||
+  const std::uint64_t with_output = held + output_copies();
+  hold_deliveries(with_output > plan_.delivery_budget ||
                   (memory_low_ && held > plan_.delivery_budget / 2) ||
-                  (holds_deliveries_ && held > plan_.delivery_budget / kBudgetPart * 7));
+                  (holds_deliveries_ && with_output > plan_.delivery_budget / kBudgetPart * 7));
   is_store_behind_ = journal_of(loop_).commit_point().store().journal_overflows() ||
                      (is_far_over_ && disk_budget_of(loop_).writes_pages());
   HomeQueues& queues = queues_of(loop_);

@@ -54,9 +54,11 @@ class Paging {
   void measure();
   // Reading ahead stays far below the memory at which publishers are held.
   bool may_read_ahead(std::uint64_t bytes) const;
+  // How much of the reserves a read may use.
+  enum class Reserves : std::uint8_t { kNone, kHalf, kAll };
   // Null: there is no memory for a read of that size now. `is_awaited`: a client waits for it.
   std::shared_ptr<const queue::MemoryClaim> claim_read(std::uint64_t bytes, bool is_awaited,
-                                                       bool may_use_reserve) const;
+                                                       Reserves reserves) const;
   // When a read that a client waits for last began within the budget, on any loop.
   MonotonicMs awaited_read_at() const { return signals_->awaited_read_at; }
   // Reads have been waiting for a while. All loops then give up whatever they can.
@@ -81,6 +83,8 @@ class Paging {
   std::uint64_t budget() const;
   // With the claims.
   std::uint64_t used() const;
+  // Small bodies are copied to the buffers of sockets, where slow clients keep them a second time.
+  std::uint64_t output_copies() const;
   // An idle loop may have the queues that should be paged out.
   void wake_other_loops();
   void page_out();
