@@ -30,7 +30,7 @@ Disk::Space DiskBudget::space() const {
 
 bool DiskBudget::fits_journal(std::uint64_t total) const {
   if (is_full()) return false;
-  if (is_small(total) && journal_.has_next()) return true;
+  if (total < journal_.next_room()) return true;
   // A batch that does not fit into the next file gets one of its own.
   const Disk::Space left = space();
   return left.free > total + journal_.file_bytes() && left.file_max / 2 > total;
@@ -67,7 +67,14 @@ bool DiskBudget::has_room(DiskUse use, std::uint64_t bytes) const {
 }
 
 bool DiskBudget::claim(DiskUse use, std::uint64_t bytes) {
-  if (!fits(use, bytes, claimed_ += bytes)) {
+  // No other program can take so much before the claimed records are written.
+  constexpr std::int64_t kSafeHeadroom = std::int64_t{1} << 30;
+  // Claims last until their records are durable, and the space of a file that is too large is lost.
+  constexpr std::uint64_t kAsideBytesMax = std::uint64_t{8} << 20;
+  const std::uint64_t total = claimed_ += bytes;
+  const bool needs_file = use != DiskUse::kPublish && headroom_ < kSafeHeadroom;
+  if (!fits(use, bytes, total) ||
+      (needs_file && !journal_.set_aside(std::min(total, bytes + kAsideBytesMax)))) {
     release(bytes);
     return false;
   }

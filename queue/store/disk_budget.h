@@ -25,7 +25,7 @@ enum class DiskUse : std::uint8_t {
 class DiskBudget {
  public:
   // Both must outlive it.
-  DiskBudget(Disk& disk, const Journal& journal, std::uint64_t journal_file_bytes)
+  DiskBudget(Disk& disk, Journal& journal, std::uint64_t journal_file_bytes)
       : disk_(disk), journal_(journal), usual_file_bytes_(journal_file_bytes) {}
 
   // The result of each check of the disk alarm, in bytes. One thread at a time.
@@ -65,7 +65,7 @@ class DiskBudget {
   bool fits_journal(std::uint64_t total) const;
 
   Disk& disk_;
-  const Journal& journal_;
+  Journal& journal_;
   const std::uint64_t usual_file_bytes_;
   std::atomic<int> full_{0};
   std::atomic<int> page_writes_{0};

@@ -91,6 +91,21 @@ bool Journal::prepare() {
   return reserve_.fill() && prepare_next();
 }
 
+bool Journal::set_aside(std::uint64_t bytes) {
+  // In a cluster, which has no reserve, the nodes keep free space for the log.
+  if (bytes <= std::max(room() / 2, next_room()) || options_.reserve_bytes == 0) return true;
+  if (!has_next()) prepare();
+  const Lock lock(mutex_);
+  if (!next_) return false;
+  // The margin takes acknowledgements, and spares the next claims a system call.
+  const std::uint64_t margin = std::min(kLastFileBytes, options_.file_bytes / 4);
+  const std::uint64_t size = std::max(next_->size, next_->end + bytes + margin);
+  if (size > next_->size && next_->file->allocate(size)) return false;
+  next_->size = size;
+  next_room_ = size - next_->end - margin / 2;
+  return true;
+}
+
 bool Journal::prepare_next() {
   if (has_next()) return true;
   std::uint32_t number = 0;
@@ -117,6 +132,7 @@ bool Journal::prepare_next() {
     return true;
   }
   next_ = std::move(*created);
+  next_room_ = next_->size / 2;
   has_next_.store(true, std::memory_order_release);
   return true;
 }

@@ -85,11 +85,15 @@ class Journal {
   // False: no space, or failed.
   bool prepare();
   bool has_next() const { return has_next_.load(std::memory_order_acquire); }
+  // Enlarges that file, so that records of this size fit even if another program fills the disk.
+  // False: there is no such file, or no space.
+  bool set_aside(std::uint64_t bytes);
+  // What that file can take.
+  std::uint64_t next_room() const { return has_next() ? next_room_.load() : 0; }
   bool prepared() const { return has_next() && reserve_.whole(); }
   Reserve& reserve() { return reserve_; }
   // The size of new files. It shrinks as the disk fills up, so that an old file's messages still
-  // fit
-  // beside it when they have to leave.
+  // fit beside it when they have to leave.
   std::uint64_t file_bytes() const { return file_bytes_.load(std::memory_order_relaxed); }
   // The bytes that the current file can still take.
   std::uint64_t room() const { return room_.load(std::memory_order_relaxed); }
@@ -212,6 +216,7 @@ class Journal {
   std::atomic<std::uint32_t> format_{options_.format};
   std::atomic<bool> has_next_{false};
   std::atomic<std::uint64_t> room_{0};
+  std::atomic<std::uint64_t> next_room_{0};
   std::atomic<std::uint64_t> file_bytes_{options_.file_bytes};
   std::atomic<std::uint32_t> current_number_{0};
   std::atomic<JournalPosition> written_{0};

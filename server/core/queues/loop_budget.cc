@@ -24,6 +24,7 @@ bool LoopBudget::has_window(bool is_urgent) const {
   const Paging& paging = paging_of(loop_);
   const MemoryPlan& plan = paging.plan();
   return !paging.is_store_behind() &&
+         !journal_of(loop_).commit_point().store().journal_overflows() &&
          window_bytes_ < (is_urgent ? plan.urgent_moves : plan.moves) / loop_.loops().count();
 }
 
