@@ -147,6 +147,8 @@ void MessageQueue::enforce_limits(Effects* effects) {
   if (expendable_ && !trim_expendable(effects)) return;
   if (settings_.overflow != config::Overflow::kDropHead) return;
   while (!ready_.empty() && exceeds_limits() && !has_too_many_held()) {
+    // The excess stays ready, so that consumers can take it and free the disk.
+    if (held_deaths_ && held_deaths_->room == Room::kNoDisk) break;
     const std::size_t level = settings_.overflow_drops == config::OverflowDrops::kHighestPriority
                                   ? ready_.highest()
                                   : ready_.lowest();
