@@ -54,6 +54,7 @@ bool DiskBudget::fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) con
     case DiskUse::kReturn:
       return !is_full() || journal_.room() > journal_.file_bytes() / 2;
     case DiskUse::kFreeingPages:
+      if (!is_small(total - bytes)) return space().free > 2 * total;
       // Shared bodies take far less than `bytes`, and a failed attempt loses nothing.
       return space().free > std::min(bytes, journal_.file_bytes() / 2);
     case DiskUse::kFreeingRewrite:
@@ -86,7 +87,7 @@ std::uint64_t DiskBudget::room_for_pages() const {
   if (is_full()) return 0;
   const std::uint64_t free = space().free;
   // The messages of a page that fails may have to go to the journal, so the margin is wide.
-  const std::uint64_t left = free - std::min(free, claimed_ + 2 * journal_.file_bytes());
+  const std::uint64_t left = free - std::min(free, 2 * (claimed_ + journal_.file_bytes()));
   return left / static_cast<std::uint64_t>(4 << std::min(page_writes_.load(), 8));
 }
 

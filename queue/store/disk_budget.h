@@ -52,6 +52,7 @@ class DiskBudget {
   // As has_room(), and the bytes then count until release().
   bool claim(DiskUse use, std::uint64_t bytes);
   void release(std::uint64_t bytes) { claimed_ -= bytes; }
+  std::uint64_t claimed() const { return claimed_; }
 
   // How much one loop may page out now in order to free memory.
   std::uint64_t room_for_pages() const;

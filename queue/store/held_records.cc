@@ -86,7 +86,7 @@ bool HeldRecords::append_moving(std::uint32_t up_to, std::uint32_t current_file,
                                 RecordBatch* batch) {
   bool any = false;
   for (auto& [place, moving] : moving_) {
-    if (moving.file > up_to || holds(place)) continue;
+    if (moving.file > up_to || holds(place) || std::exchange(moving.is_rewritten, true)) continue;
     moving.dead.add_to(batch);
     queues_.unneed(std::exchange(moving.file, current_file));
     queues_.need(current_file);

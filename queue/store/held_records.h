@@ -78,6 +78,7 @@ class HeldRecords {
   struct Moving {
     Rewrite dead;
     std::uint32_t file = 0;
+    bool is_rewritten = false;  // Its claim on the disk covers one more copy.
   };
   struct PlaceHash {
     std::size_t operator()(const QueueSeq& place) const {

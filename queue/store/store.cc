@@ -208,7 +208,7 @@ void Store::shrink_journal() {
   if (!is_sparse && !budget_->is_short()) return;
   // On a full disk each state borrows from the reserve, so it is not repeated while nothing
   // changes.
-  const std::uint64_t seen = journal_->written() + (closed << 32);
+  const std::uint64_t seen = journal_->written() + (closed << 32) - budget_->claimed();
   if (shrunk_at_.exchange(seen) != seen || !budget_->is_full()) post_save({true, is_sparse});
 }
 
