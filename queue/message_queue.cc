@@ -315,6 +315,7 @@ bool MessageQueue::pump(MonotonicMs now, std::size_t budget, Effects* effects) {
       paged_.read_ahead(effects, /*is_awaited=*/true);
       // A page that could not be written has its messages at hand.
       if (ready_.front() == nullptr) return false;
+      expire(now, effects);
       continue;
     }
     if (front->redelivered && resume_chosen_wait(*front, now)) [[unlikely]]

@@ -277,7 +277,7 @@ void MessageQueue::expire(MonotonicMs now, Effects* effects) {
   PagedMessages::DuePoint limit{now + 1, 0};
   // Without room, expired messages stay in their places unless a client could get them.
   const auto may_stay = [&] {
-    return settings_.delays || has_too_many_held() ||
+    return settings_.delays || has_too_many_held() || (!selection_ && ready_.front() == nullptr) ||
            (!consumers_.any_ready() && last_used_ != now);
   };
   if (held_deaths_) [[unlikely]] {

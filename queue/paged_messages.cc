@@ -48,7 +48,7 @@ Page& PagedMessages::add_page(std::size_t level, std::shared_ptr<const std::vect
   if (!resident) {
     paged_ += page->count;
     paged_bytes_ += page->body_bytes;
-    pages_deadline_ = std::min(pages_deadline_, page_deadline(*page));
+    note_deadline(*page);
   }
   Page& added = *page;
   pages_.emplace(added.number, std::move(page));
@@ -105,7 +105,7 @@ void PagedMessages::note_unloaded(Page& page, SeqSet alive) {
   page.resident = page.fetched = false;
   paged_ += page.count;
   paged_bytes_ += page.body_bytes;
-  pages_deadline_ = std::min(pages_deadline_, page_deadline(page));
+  note_deadline(page);
 }
 
 std::uint64_t PagedMessages::keep_bytes_per_level(std::uint64_t bytes) const {

@@ -245,6 +245,7 @@ class PagedMessages {
   void settle_page(Page& page, Deduplication* deduplication, Effects* effects);
   void drop_page(Page& page, Effects* effects);
   MonotonicMs page_deadline(const Page& page) const;
+  void note_deadline(const Page& page);
   void forget_due_page();
   // Of a page that is not resident, keeps messages that are due or next to be so in memory.
   // `entries`: all of the page that are alive.

@@ -57,6 +57,13 @@ MonotonicMs PagedMessages::page_deadline(const Page& page) const {
   return at;
 }
 
+void PagedMessages::note_deadline(const Page& page) {
+  const MonotonicMs at = page_deadline(page);
+  pages_deadline_ = std::min(pages_deadline_, at);
+  // Expired messages that wait for room can be paged out while a later page is being read.
+  if (due_page_ != 0) unread_due_ = std::min(unread_due_, DuePoint{at, page.alive.first()});
+}
+
 void PagedMessages::look_at_due_pages(MonotonicMs now, Effects* effects) {
   if (reading_due_page_) return;
   if (due_page_ != 0) {
@@ -173,9 +180,7 @@ std::optional<Entry> PagedMessages::take_expired(MessageSeq seq, Effects* effect
 void PagedMessages::review_deadlines() {
   forget_soon();
   pages_deadline_ = kNever;
-  for (const auto& [number, page] : pages_) {
-    pages_deadline_ = std::min(pages_deadline_, page_deadline(*page));
-  }
+  for (const auto& [number, page] : pages_) note_deadline(*page);
 }
 
 std::optional<MonotonicMs> PagedMessages::next_look(std::optional<MonotonicMs> in_memory) const {

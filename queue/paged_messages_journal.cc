@@ -162,7 +162,7 @@ bool PagedMessages::restore(RestoredQueue restored,
       ready_.append_page(page);
       const PageNumber number = page.number;
       const auto added = pages_.emplace(number, std::make_unique<Page>(std::move(page))).first;
-      pages_deadline_ = std::min(pages_deadline_, page_deadline(*added->second));
+      note_deadline(*added->second);
     }
     push_until(kEverything);
   }

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <gtest/gtest.h>
+#include <rapidcheck/gtest.h>
 #include <string>
 #include <utility>
 #include <vector>
@@ -104,6 +105,66 @@ TEST_F(ExpiryInPages, DueMessagesDieInOrderWhereverTheyAre) {
   answer_reads();
   EXPECT_EQ(dead_, (std::vector<std::uint64_t>{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}));
   EXPECT_EQ(queue_.counts().ready, 0u);
+}
+
+struct CountedBudget : Budget {
+  Room claim_dead_letter(const Message& /*message*/, DeadLetterReason /*reason*/) override {
+    if (letters == 0) return refusal;
+    --letters;
+    return Room::kYes;
+  }
+
+  int letters = 0;
+  Room refusal = Room::kSoon;
+};
+
+RC_GTEST_PROP(ExpiryWithoutRoom, DeadLettersKeepTheirOrder, ()) {
+  const auto pick = [](int end) { return *rc::gen::resize(100, rc::gen::inRange(0, end)); };
+  CountedBudget budget;
+  budget.refusal = *rc::gen::element(Room::kSoon, Room::kNoDisk);
+  QueueOptions options;
+  options.budget = &budget;
+  options.page_sizes = {.page_bytes = 2000, .keep_bytes = 1000};
+  options.settings.message_ttl_ms = kTtl;
+  options.settings.dead_letter_exchange = "dlx";
+  MonotonicMs now = kNow;
+  MessageQueue queue(options, now);
+  PageDisk disk(queue);
+  Effects effects;
+  std::uint64_t dead = 0;
+  const auto collect = [&] {
+    for (const Effect& effect : std::exchange(effects, {})) {
+      disk.note(effect);
+      if (effect.kind != Effect::Kind::kDeadLetter) continue;
+      ++dead;
+      RC_ASSERT(effect.seq.value == dead);
+    }
+  };
+  const bool has_client = *rc::gen::arbitrary<bool>();
+  for (int step = 0; step < 200; ++step, collect()) {
+    const int action = pick(7);
+    if (action == 0) {
+      for (int left = pick(40); left > 0; --left)
+        queue.publish(make_message("m", {}), ++now, &effects);
+    } else if (action == 1) {
+      queue.page_out(static_cast<std::uint64_t>(pick(10'000)), &effects);
+    } else if (action == 2) {
+      disk.finish_writes(false, &effects);
+    } else if (action == 3) {
+      disk.finish_read(now, &effects);
+    } else if (action == 4 && has_client) {
+      queue.ready_to_get(now, &effects);
+    } else {
+      budget.letters = pick(10);
+      queue.on_timer(now += pick(200), &effects);
+    }
+  }
+  budget.letters = INT32_MAX;
+  for (std::uint64_t left = queue.last_seq() + 1; left > 0; --left, collect()) {
+    disk.finish_read(now += kTtl, &effects);
+    queue.on_timer(now, &effects);
+  }
+  RC_ASSERT(dead == queue.last_seq());
 }
 
 TEST(ManyLevels, KeepLittleInMemoryAndAllExpire) {
