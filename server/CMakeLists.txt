@@ -43,7 +43,7 @@ module(ha/backup COLD options replication durability process)
 module(ha/cluster replication process)
 module(ha/network backup replication net loop process)
 
-module(frontends/amqp10 clients queues durability auth net loop process)
+module(frontends/amqp10 clients queues durability auth net loop process counters)
 module(frontends/amqp amqp10 clients queues durability auth net loop process)
 module(frontends/mqtt clients retained gather auth net loop process)
 module(frontends/stomp clients auth net loop process)

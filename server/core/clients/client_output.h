@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/clients/client_memory.h"
+#include "server/core/counters/client_memory.h"
 #include "server/runtime/loop/mail.h"
 #include "server/runtime/net/output_queue.h"
 #include "server/runtime/net/transport.h"

@@ -15,8 +15,8 @@
 #include "server/core/auth/service_outage.h"
 #include "server/core/clients/access_monitor.h"
 #include "server/core/clients/client_context.h"
-#include "server/core/clients/client_memory.h"
 #include "server/core/clients/loop_connections.h"
+#include "server/core/counters/client_memory.h"
 #include "server/core/events/lifecycle_events.h"
 #include "server/runtime/loop/ask.h"
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "protocol/base/clock.h"
-#include "server/core/clients/client_memory.h"
+#include "server/core/counters/client_memory.h"
 
 namespace leveret::server {
 

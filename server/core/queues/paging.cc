@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "queue/memory_count.h"
-#include "server/core/clients/client_memory.h"
+#include "server/core/counters/client_memory.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/home_queues.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "server/core/clients/client_memory.h"
+#include "server/core/counters/client_memory.h"
 #include "server/frontends/amqp10/link_kinds.h"
 #include "server/frontends/amqp10/management_node.h"
 #include "server/frontends/amqp10/session.h"

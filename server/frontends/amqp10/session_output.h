@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/clients/client_memory.h"
+#include "server/core/counters/client_memory.h"
 #include "server/frontends/amqp10/link.h"
 
 namespace leveret::server::amqp10 {
