@@ -4,6 +4,17 @@
 #include <utility>
 
 namespace leveret::queue::store {
+namespace {
+
+std::uint64_t bytes_to_set_aside(DiskUse use, std::uint64_t bytes, std::uint64_t total) {
+  constexpr std::uint64_t kLargeBytes = std::uint64_t{1} << 20;
+  // Each loop may have a large message still to write, and a move can write it twice.
+  if (bytes >= kLargeBytes) return use == DiskUse::kMove ? 2 * total : total;
+  // Most small claims are written already, and the space of a file that is too large is lost.
+  return std::min(total, bytes + 8 * kLargeBytes);
+}
+
+}  // namespace
 
 void DiskBudget::note_free(std::uint64_t free, std::uint64_t limit) {
   // A larger limit is there for other programs, or to block publishers.
@@ -70,12 +81,10 @@ bool DiskBudget::has_room(DiskUse use, std::uint64_t bytes) const {
 bool DiskBudget::claim(DiskUse use, std::uint64_t bytes) {
   // No other program can take so much before the claimed records are written.
   constexpr std::int64_t kSafeHeadroom = std::int64_t{1} << 30;
-  // Claims last until their records are durable, and the space of a file that is too large is lost.
-  constexpr std::uint64_t kAsideBytesMax = std::uint64_t{8} << 20;
   const std::uint64_t total = claimed_ += bytes;
   const bool needs_file = use != DiskUse::kPublish && headroom_ < kSafeHeadroom;
   if (!fits(use, bytes, total) ||
-      (needs_file && !journal_.set_aside(std::min(total, bytes + kAsideBytesMax)))) {
+      (needs_file && !journal_.set_aside(bytes_to_set_aside(use, bytes, total)))) {
     release(bytes);
     return false;
   }

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "disk_words.h"
+#include "queue/store/disk_budget.h"
 #include "store_words.h"
 
 namespace leveret::queue::store::journal_test {
@@ -39,6 +40,23 @@ TEST_F(JournalTest, WhatWasAppendedSurvivesAKill) {
   EXPECT_EQ(append(10).outcome, Outcome::kWritten);
   disk_.kill();
   EXPECT_EQ(restart(disk_).queue(1), "1:mmmmmmmm");
+}
+
+TEST_F(JournalTest, ClaimedMovesFitAfterAnotherProgramHasFilledTheDisk) {
+  constexpr std::uint64_t kBodyBytes = 5U << 20;
+  constexpr std::uint64_t kDiskBytes = 100U << 20;
+  constexpr int kMoves = 3;
+  disk_.set_capacity(kDiskBytes);
+  Journal journal(disk_, {kBodyBytes, [this] { return salt_++; }, kFileBytes}, 1);
+  DiskBudget budget(disk_, journal, kBodyBytes);
+  budget.note_free(kDiskBytes, 0);
+  for (int i = 0; i < kMoves; ++i) ASSERT_TRUE(budget.claim(DiskUse::kMove, kBodyBytes));
+  disk_.set_capacity(kDiskBytes - disk_.space()->free);
+  for (int i = 0; i < 2 * kMoves; ++i) {
+    RecordBatch batch;
+    batch.add_message({}, message(std::string(kBodyBytes, 'm')), {{{1, ++seq_}, 0, false}}, {});
+    EXPECT_EQ(journal.append(batch).outcome, Outcome::kWritten);
+  }
 }
 
 TEST_F(JournalTest, WhatWasSyncedSurvivesAPowerCut) {
