@@ -92,6 +92,9 @@ void PagedMessages::unload_in_order(std::size_t level, bool keeps_first,
           std::max(last_unacked(level),
                    keeps_first ? ready_.first_from(level, MessageSeq(0))->seq : MessageSeq(0));
     SeqSet alive = page->alive.trimmed();
+    // A page with returned messages can have others on both sides of a listed page.
+    const Page* listed = page_reaching(level, 0);
+    if (listed != nullptr && listed->alive.first() <= alive.last()) return;
     if (alive.first() <= last_kept->value || !ready_.unload(*page, alive.first(), alive.last()))
       return;
     *bytes -= std::min(*bytes, page->body_bytes + page->header_bytes);

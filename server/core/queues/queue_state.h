@@ -74,7 +74,7 @@ struct QueueState {
   std::uint64_t bytes() const { return depth.ready_bytes + depth.unacked_bytes; }
   // What so many messages of the average size have.
   std::uint64_t bytes_of(std::uint64_t count) const {
-    return count == messages() ? bytes() : bytes() / messages() * count;
+    return count >= messages() ? bytes() : bytes() / messages() * count;
   }
 };
 

@@ -107,6 +107,24 @@ TEST_F(ExpiryInPages, DueMessagesDieInOrderWhereverTheyAre) {
   EXPECT_EQ(queue_.counts().ready, 0u);
 }
 
+TEST_F(ExpiryInPages, APageAroundAnotherStaysInMemoryOnAFullDisk) {
+  RestoredQueue restored;
+  restored.last_seq = 3;
+  restored.pages = {stored_page(1, 3), stored_page(2, 2)};
+  Page& around = restored.pages.front();
+  around.resident = true;
+  around.alive.erase(2);
+  around.count = around.body_bytes = 2;
+  restored.entries = {entry_of(1), entry_of(3)};
+  for (Entry& entry : restored.entries) entry.page = 1;
+  queue_.restore(std::move(restored), &effects_);
+  PageSizes sizes{.page_bytes = 2000, .keep_bytes = 0};
+  sizes.may_write = false;
+  queue_.page_out(UINT32_MAX, sizes, &effects_);
+  EXPECT_EQ(queue_.check_balance(), "");
+  EXPECT_EQ(queue_.counts().paged, 1U);
+}
+
 struct CountedBudget : Budget {
   Room claim_dead_letter(const Message& /*message*/, DeadLetterReason /*reason*/) override {
     if (letters == 0) return refusal;
