@@ -4,17 +4,6 @@
 #include <utility>
 
 namespace leveret::queue::store {
-namespace {
-
-std::uint64_t bytes_to_set_aside(DiskUse use, std::uint64_t bytes, std::uint64_t total) {
-  constexpr std::uint64_t kLargeBytes = std::uint64_t{1} << 20;
-  // Each loop may have a large message still to write, and a move can write it twice.
-  if (bytes >= kLargeBytes) return use == DiskUse::kMove ? 2 * total : total;
-  // Most small claims are written already, and the space of a file that is too large is lost.
-  return std::min(total, bytes + 8 * kLargeBytes);
-}
-
-}  // namespace
 
 void DiskBudget::note_free(std::uint64_t free, std::uint64_t limit) {
   // A larger limit is there for other programs, or to block publishers.
@@ -47,6 +36,12 @@ bool DiskBudget::fits_journal(std::uint64_t total) const {
   return left.free > total + journal_.file_bytes() && left.file_max / 2 > total;
 }
 
+std::uint64_t DiskBudget::written_at_most(DiskUse use, std::uint64_t bytes) const {
+  // A saved state writes a message that is under way once more; see HeldRecords. The next journal
+  // file always has room for twice a small amount.
+  return use == DiskUse::kMove && !is_small(bytes) ? 2 * bytes : bytes;
+}
+
 bool DiskBudget::fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) const {
   switch (use) {
     case DiskUse::kOptional:
@@ -60,8 +55,7 @@ bool DiskBudget::fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) con
     case DiskUse::kStream:
       return space().free > total + stream_floor_;
     case DiskUse::kMove:
-      // A saved state writes a message that is under way once more; see HeldRecords.
-      return fits_journal(is_small(total) ? total : 2 * total);
+      return fits_journal(written_at_most(use, total));
     case DiskUse::kReturn:
       return !is_full() || journal_.room() > journal_.file_bytes() / 2;
     case DiskUse::kFreeingPages:
@@ -82,14 +76,22 @@ bool DiskBudget::claim(DiskUse use, std::uint64_t bytes) {
   // No other program can take so much before the claimed records are written.
   constexpr std::int64_t kSafeHeadroom = std::int64_t{1} << 30;
   const std::uint64_t total = claimed_ += bytes;
+  // Each loop may have a large message still to write. Most small ones are written already.
+  constexpr std::uint64_t kLargeBytes = std::uint64_t{1} << 20;
+  const std::uint64_t unwritten = bytes < kLargeBytes ? std::min(total, 8 * kLargeBytes) : total;
   const bool needs_file = use != DiskUse::kPublish && headroom_ < kSafeHeadroom;
   if (!fits(use, bytes, total) ||
-      (needs_file && !journal_.set_aside(bytes_to_set_aside(use, bytes, total)))) {
+      (needs_file && !journal_.set_aside(written_at_most(use, unwritten)))) {
     release(bytes);
+    if (!is_small(bytes)) give_back_space();
     return false;
   }
   if (use == DiskUse::kOptional) optional_bytes_ += bytes;
   return true;
+}
+
+void DiskBudget::give_back_space() {
+  journal_.give_back([this] { return claimed_ == 0; });
 }
 
 std::uint64_t DiskBudget::room_for_pages() const {

@@ -53,6 +53,8 @@ class DiskBudget {
   bool claim(DiskUse use, std::uint64_t bytes);
   void release(std::uint64_t bytes) { claimed_ -= bytes; }
   std::uint64_t claimed() const { return claimed_; }
+  // Frees what the journal has set aside for claims, if all of them are released.
+  void give_back_space();
 
   // How much one loop may page out now in order to free memory.
   std::uint64_t room_for_pages() const;
@@ -61,6 +63,7 @@ class DiskBudget {
 
  private:
   Disk::Space space() const;
+  std::uint64_t written_at_most(DiskUse use, std::uint64_t bytes) const;
   // `total` includes `bytes`.
   bool fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) const;
   bool fits_journal(std::uint64_t total) const;

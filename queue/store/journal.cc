@@ -93,17 +93,33 @@ bool Journal::prepare() {
 
 bool Journal::set_aside(std::uint64_t bytes) {
   // In a cluster, which has no reserve, the nodes keep free space for the log.
-  if (bytes <= std::max(room() / 2, next_room()) || options_.reserve_bytes == 0) return true;
+  if (options_.reserve_bytes == 0) return true;
+  if (bytes <= std::min(std::max(room() / 2, next_room()), file_bytes() / 2)) return true;
   if (!has_next()) prepare();
   const Lock lock(mutex_);
-  if (!next_) return false;
   // The margin takes acknowledgements, and spares the next claims a system call.
   const std::uint64_t margin = std::min(kLastFileBytes, options_.file_bytes / 4);
+  if (current_ && current_->end + bytes + margin <= current_->size) return true;
+  if (!next_) return false;
+  if (bytes <= next_room_) return true;
   const std::uint64_t size = std::max(next_->size, next_->end + bytes + margin);
   if (size > next_->size && next_->file->allocate(size)) return false;
   next_->size = size;
   next_room_ = size - next_->end - margin / 2;
   return true;
+}
+
+void Journal::give_back(const std::function<bool()>& is_unneeded) {
+  const Lock lock(mutex_);
+  if (options_.reserve_bytes == 0 || failure_ || !next_ || !is_unneeded()) return;
+  const auto shrink = [this](OpenFile& file, std::uint64_t size) {
+    if (file.size <= std::max(size, 2 * options_.file_bytes) || file.file->truncate(size))
+      return false;
+    file.size = size;
+    return true;
+  };
+  if (shrink(*next_, next_->end + file_bytes())) next_room_ = file_bytes() / 2;
+  if (current_ && shrink(*current_, current_->end)) write_notes();
 }
 
 bool Journal::prepare_next() {

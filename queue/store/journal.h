@@ -88,7 +88,10 @@ class Journal {
   // Enlarges that file, so that records of this size fit even if another program fills the disk.
   // False: there is no such file, or no space.
   bool set_aside(std::uint64_t bytes);
-  // What that file can take.
+  // Shrinks enlarged files again, and closes such a current file so that it can be deleted.
+  // is_unneeded() is asked while no set_aside() can succeed that relies on them.
+  void give_back(const std::function<bool()>& is_unneeded);
+  // What the next file can take.
   std::uint64_t next_room() const { return has_next() ? next_room_.load() : 0; }
   bool prepared() const { return has_next() && reserve_.whole(); }
   Reserve& reserve() { return reserve_; }

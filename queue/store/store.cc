@@ -200,6 +200,7 @@ void Store::post_save(Wish wish) {
 }
 
 void Store::shrink_journal() {
+  budget_->give_back_space();
   const auto needed = static_cast<std::uint64_t>(std::max<std::int64_t>(Message::bytes_alive(), 0));
   std::uint64_t closed = 0;
   for (const Journal::FileInfo& file : journal_->closed_files()) closed += file.bytes;

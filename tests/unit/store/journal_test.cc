@@ -59,6 +59,22 @@ TEST_F(JournalTest, ClaimedMovesFitAfterAnotherProgramHasFilledTheDisk) {
   }
 }
 
+TEST_F(JournalTest, SpaceThatWasSetAsideIsGivenBack) {
+  Journal journal(disk_, {kFileBytes, [this] { return salt_++; }, kFileBytes}, 1);
+  ASSERT_TRUE(journal.set_aside(100 * kFileBytes));
+  RecordBatch batch;
+  batch.add_message({}, message("m"), {{{1, 1}, 0, false}}, {});
+  ASSERT_EQ(journal.append(batch).outcome, Outcome::kWritten);
+  ASSERT_TRUE(journal.set_aside(200 * kFileBytes));
+  journal.give_back([] { return false; });
+  EXPECT_GT(disk_.bytes_used(), 300 * kFileBytes);
+  journal.give_back([] { return true; });
+  EXPECT_LT(disk_.bytes_used(), 3 * kFileBytes);
+  EXPECT_EQ(journal.closed_files().size(), 1U);
+  ASSERT_TRUE(journal.sync());
+  EXPECT_EQ(after_power_cut(), "1:m");
+}
+
 TEST_F(JournalTest, WhatWasSyncedSurvivesAPowerCut) {
   const auto first = append(10);
   EXPECT_EQ(journal_.durable(), 0u);
