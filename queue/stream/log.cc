@@ -102,13 +102,13 @@ void Log::plan_write() {
       break;
   }
   // The next tick tries again. Until then the journal keeps the messages.
-  if (!shared_.store.has_room(size)) return write_.reset();
+  if (!shared_.store.claim_room(size)) return write_.reset();
   if (write_->to.messages == 0) segment_began_ms_ = tail_.front()->frontier.time_ms;
   rolls_ = false;
   // A busy stream then reuses the same few pages, and displaces nothing else from the cache.
   if (has_consumers_ && size >= shared_.budget / 16 && shared_.clock.now_ms() >= keep_cached_until_)
     write_->cache = PageCache::kDrop;
-  start_write();
+  start_write(size);
 }
 
 void Log::roll_now() {
@@ -120,11 +120,11 @@ void Log::roll_now() {
   start_write();
 }
 
-void Log::start_write() {
+void Log::start_write(std::uint64_t claimed) {
   write_failed_ = false;
   run_on(
       shared_.store.writer,
-      [&store = shared_.store, write = *write_, frees_space = must_free_last()] {
+      [&store = shared_.store, write = *write_, claimed, frees_space = must_free_last()] {
         DiskResult<Segment> result = write.to;
         const auto append = [&] {
           result = append_chunks(store.disk, write.to, write.chunks, write.cache);
@@ -132,6 +132,7 @@ void Log::start_write() {
         };
         if (!append() && frees_space)
           store.options.reserve->lend(store::Reserve::For::kDefinitions, 0, append);
+        store.release_room(claimed);
         return result;
       },
       [this](const DiskResult<Segment>& extended) {

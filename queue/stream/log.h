@@ -122,7 +122,8 @@ class Log : public std::enable_shared_from_this<Log> {
   void plan_write();
   // Begins a new segment without messages, ahead of the tail. REQUIRES: no write is running.
   void roll_now();
-  void start_write();
+  // `claimed`: the bytes that StreamStore::claim_room() has granted for it.
+  void start_write(std::uint64_t claimed = 0);
   void finish_write(const Segment& extended);
   void report(const std::vector<Damage>& damages);
 

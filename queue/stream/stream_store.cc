@@ -79,6 +79,14 @@ void StreamStore::find_and_remove(std::set<std::uint64_t> ids) {
   });
 }
 
+bool StreamStore::claim_room(std::uint64_t bytes) {
+  const std::uint64_t total = claimed_bytes_ += bytes;
+  if (options.budget == nullptr || options.budget->has_room(store::DiskUse::kStream, total))
+    return true;
+  release_room(bytes);
+  return false;
+}
+
 void StreamStore::report(const DiskFailure& error) const {
   if (!error) return;
   if (error->no_space()) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -55,9 +56,10 @@ class StreamStore {
   // broker.
   void report(const DiskFailure& error) const;
 
-  bool has_room(std::uint64_t bytes) const {
-    return options.budget == nullptr || options.budget->has_room(store::DiskUse::kStream, bytes);
-  }
+  // Whether a write fits on the disk, besides those that still wait for the writer. If so, it
+  // counts until release_room().
+  bool claim_room(std::uint64_t bytes);
+  void release_room(std::uint64_t bytes) { claimed_bytes_ -= bytes; }
   // Publishers are blocked for lack of disk space.
   bool is_disk_low() const {
     return options.budget != nullptr &&
@@ -73,6 +75,7 @@ class StreamStore {
   Mutex mutex_;
   std::map<std::uint64_t, StoredStream> unclaimed_ LV_GUARDED_BY(mutex_);
   std::uint64_t last_id_ = 0;
+  std::atomic<std::uint64_t> claimed_bytes_{0};
   std::vector<Segment> to_remove_;  // Only the writer thread uses this.
 };
 
