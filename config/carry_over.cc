@@ -1,6 +1,7 @@
 #include "config/carry_over.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "config/metadata/configured_names.h"
@@ -42,6 +43,7 @@ bool lacks_default_login(const Configuration& last, const Configuration& fresh) 
 void set_default_login(const UserDefinition& login, Definitions* all) {
   all->users.front().name = login.name;
   all->users.front().password_hash = login.password_hash;
+  all->users.front().password = login.password;
   for (auto& permission : all->permissions) permission.user = login.name;
   for (auto& permission : all->topic_permissions) permission.user = login.name;
 }
@@ -59,6 +61,7 @@ void keep_missing_file(const Configuration& last, Configuration* fresh) {
   const UserDefinition* login = default_user_of(*fresh);
   if (login != nullptr && default_user_of(last) != nullptr && !lacks_default_login(last, *fresh))
     set_default_login(*login, &kept);
+  kept.parameters.clear();
   fresh->definitions = std::move(kept);
   fresh->file = last.file;
   fresh->users_configured = last.users_configured;
@@ -136,7 +139,21 @@ void withhold_guest(Configuration* fresh) {
       kHowToForget);
 }
 
+// A hash then changes only with its password.
+void keep_password_hashes(const Definitions& last, Definitions* fresh) {
+  std::map<std::string_view, const UserDefinition*> known;
+  for (const UserDefinition& user : last.users) known[user.name] = &user;
+  for (UserDefinition& user : fresh->users) {
+    const UserDefinition* old = known[user.name];
+    if (old != nullptr && !user.password.text.empty() &&
+        old->hashing_algorithm == user.hashing_algorithm &&
+        verify_password(*old, user.password.text))
+      user.password_hash = old->password_hash;
+  }
+}
+
 void carry_over(const Configuration& last, Configuration* fresh) {
+  keep_password_hashes(last.definitions, &fresh->definitions);
   if (fresh->is_empty && !last.file.empty()) return keep_missing_file(last, fresh);
   if (lacks_default_login(last, *fresh)) keep_default_user(last.definitions, fresh);
   keep_default_vhost(last.definitions, fresh);
@@ -211,16 +228,14 @@ void keep_guest_local(const Configuration& current, Configuration* fresh) {
       "loopback_users to [guest] or none");
 }
 
-}  // namespace
-
-void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) {
+void complete_at_start(const StoredDefinitions& stored, const std::optional<Configuration>& last,
+                       Configuration* fresh) {
   if (fresh->forgets_last) {
     fresh->notices.emplace_back(
         "--forget-configuration: nothing is kept from the last configuration. Remove this option "
         "before the next start");
     return;
   }
-  const std::optional<Configuration> last = read_remembered_row(stored);
   refuse_emptied_directory(last ? last->findings : std::vector<ConfigurationFinding>(),
                            ConfiguredNames(stored), stored.configured_bindings, *fresh);
   if (last && matches_stored_names(last->definitions, stored)) return carry_over(*last, fresh);
@@ -239,10 +254,40 @@ void carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) 
   review_guest_after_upgrade(stored, fresh);
 }
 
+}  // namespace
+
+Configuration carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) {
+  std::optional<Configuration> last = read_remembered_row(stored);
+  complete_at_start(stored, last, fresh);
+  if (!last) return *fresh;
+  // The row is out of date, and its users may have been made again at run time.
+  if (!matches_stored_names(last->definitions, stored)) {
+    last->definitions.users = fresh->definitions.users;
+    last->definitions.permissions.clear();
+    last->definitions.topic_permissions.clear();
+  }
+  if (last->applied.version == 0) {
+    const std::vector<std::string> local = last->settings.loopback_users;
+    last->settings = fresh->settings;
+    last->settings.loopback_users = local;
+  }
+  return std::move(*last);
+}
+
+void keep_cluster_configuration(const Configuration& applied, Configuration* file) {
+  copy_replicated(applied, file);
+  file->is_outdated = true;
+  file->allows_loss = false;
+  file->add_finding(
+      "file_not_applied",
+      "the leader's file differs from version " + std::to_string(applied.applied.version) +
+          " of the cluster's configuration, which stays in effect. Give all nodes the file that "
+          "you want, and run `leveretctl reload` or restart all of them");
+}
+
 void carry_over_at_reload(const Configuration& current, Configuration* fresh) {
   if (fresh->is_empty && !current.is_empty)
     throw ConfigError("the configuration file is empty; to remove all of its contents, write {}");
-  fresh->forgets_last = false;
   carry_over(current, fresh);
   keep_guest_local(current, fresh);
   ConfiguredNames names;

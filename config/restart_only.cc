@@ -8,11 +8,11 @@ std::vector<std::string> changed_for_restart(const Settings& running, const Sett
   std::vector<std::string> names;
   if (running.data_dir != fresh.data_dir) names.emplace_back("data_dir");
   if (running.loops != fresh.loops) names.emplace_back("loops");
-  if (running.log.file != fresh.log.file) names.emplace_back("log.file");
+  if (running.log.file != fresh.log.file) names.emplace_back("logging.file");
   if (running.durability != fresh.durability) names.emplace_back("durability");
-  if (running.log.json != fresh.log.json) names.emplace_back("log.format");
-  if (running.log.audit_file != fresh.log.audit_file) names.emplace_back("log.audit_file");
-  if (running.log.console != fresh.log.console) names.emplace_back("log.console");
+  if (running.log.json != fresh.log.json) names.emplace_back("logging.format");
+  if (running.log.audit_file != fresh.log.audit_file) names.emplace_back("logging.audit_file");
+  if (running.log.console != fresh.log.console) names.emplace_back("logging.console");
   if (running.cluster_name != fresh.cluster_name) names.emplace_back("cluster_name");
   const auto fixed = [](const HttpSettings& http) {
     return std::tie(http.max_body, http.timeout_ms, http.allowed_origins, http.path_prefix);

@@ -55,10 +55,10 @@ module(links/shovels transfer link_loops amqp_client clients control events queu
 module(links/federation transfer link_loops amqp_client clients control events queues auth net loop process)
 
 module(management/statistics COLD mqtt retained replication clients control queues durability alarms auth loop process counters)
-module(management/prometheus COLD retained replication statistics federation clients control http loop counters)
 module(management/ui COLD http json)
 module(management/diagnosis COLD replication ui statistics routers transfer shovels federation queues durability net loop options)
 module(management/api COLD mqtt retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
+module(management/prometheus COLD api diagnosis retained replication statistics federation clients control queues http loop counters)
 
 module(tools/ping COLD net)
 module(tools/store_check COLD retained replication durability loop)

@@ -19,6 +19,7 @@
 #include "server/core/control/discarded_queues.h"
 #include "server/core/control/event_exchange.h"
 #include "server/core/control/file_origins.h"
+#include "server/core/control/guest_rule.h"
 #include "server/core/control/key_queues.h"
 #include "server/core/control/load.h"
 #include "server/core/control/non_durable.h"
@@ -46,6 +47,7 @@
 #include "server/management/statistics/low_disks.h"
 #include "server/management/statistics/sys_sampler.h"
 #include "server/management/ui/texts.h"
+#include "server/reload/plan.h"
 #include "server/reload/reloader.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
@@ -167,7 +169,7 @@ Broker::~Broker() {
   control_loop().part<ProgressWatch>().stop();
 }
 
-config::StoredDefinitions Broker::load_database() {
+void Broker::open_database() {
   config::MetadataOptions options;
   options.directory = configuration_.settings.data_dir;
   options.files = replication_.database;
@@ -177,12 +179,24 @@ config::StoredDefinitions Broker::load_database() {
     const bool harmless = notice.starts_with(config::kMigrationNotice);
     spdlog::log(harmless ? spdlog::level::info : spdlog::level::err, "{}", notice);
   }
-  config::StoredDefinitions stored = database_->take_stored();
+}
+
+config::Configuration Broker::carry_over(const config::StoredDefinitions& stored) {
   configuration_.notices.clear();  // they have been logged
-  config::carry_over_at_start(stored, &configuration_);
+  config::Configuration last = config::carry_over_at_start(stored, &configuration_);
+  const config::FileIdentity& applied = last.applied.file;
+  if (in_cluster() && !applied.digest.empty() && applied.digest != configuration_.as_read.digest &&
+      !replication_.all_have_read_file(applied.time_ms))
+    config::keep_cluster_configuration(last, &configuration_);
   for (const std::string& notice : configuration_.notices) spdlog::warn("{}", notice);
+  return last;
+}
+
+FilePlan Broker::load(config::StoredDefinitions& stored) {
+  const config::Configuration last = carry_over(stored);
+  guest_rule_ = std::make_unique<GuestRule>(stored, last);
   const config::NonDurableRows non_durable = adopt_non_durable(*database_, in_cluster(), &stored);
-  adopt_lost_queues(options.directory, *store_, *database_, &stored);
+  adopt_lost_queues(configuration_.settings.data_dir, *store_, *database_, &stored);
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
   control_loop().add_part<Tails>(control());
@@ -190,6 +204,8 @@ config::StoredDefinitions Broker::load_database() {
     control().event_vhost = events.vhost;
   control().stores_non_durable = in_cluster();
   forget_unused_discarded_queues(control(), configuration_.definitions, store_->store(), &stored);
+  const Backlogs backlogs = stored_backlogs(stored, *store_);
+  suspend_stored_limits(control(), stored, last, configuration_);
   load_definitions(control(), stored, non_durable, *database_);
   note_first_queue_giving_way(control(), stored, configuration_.settings,
                               database_->next_store_id());
@@ -206,11 +222,22 @@ config::StoredDefinitions Broker::load_database() {
         "dots in MQTT topics separate levels, as in the release that created this data; set "
         "mqtt.literal_dots to true to deliver topics unchanged");
   }
-  return stored;
+  registry_->preset_queue_types(configuration_);
+  for (const auto& [vhost, amount] : retained_store_of(loops_).usage()) {
+    if (amount.messages > 0) control().origins.retaining_vhosts.insert(vhost);
+  }
+  if (configuration_.allows_loss)
+    spdlog::warn(
+        "--allow-loss: changes of the configuration may drop stored messages. Remove this option "
+        "before the next start");
+  return plan_file(control(), last, *registry_->made(), configuration_, backlogs,
+                   configuration_.allows_loss ? Consent::kAll : Consent::kNone);
 }
 
 void Broker::start() {
-  config::StoredDefinitions stored = load_database();
+  open_database();
+  config::StoredDefinitions stored = database_->take_stored();
+  const FilePlan plan = load(stored);
   node_.reset(new BrokerContext{
       loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings), source_.file,
       control_loop().now(), configuration_.settings, replication_.controls});
@@ -221,9 +248,7 @@ void Broker::start() {
   shovels_ = std::make_unique<Shovels>(link_services, *registry_, stored);
   stored = {};
   federation_ = std::make_unique<FederationLinks>(link_services, control());
-  publish_settings();
-  registry_->follow(configuration_);
-  node_->file_definitions.set(configuration_.definitions);
+  apply(plan);
   if (!control().event_vhost.empty())
     lifecycle_events(control_loop()).subscribe(std::make_unique<EventExchange>(control()));
   control().watcher->finish_turn();
@@ -404,6 +429,7 @@ void Broker::publish_alarm(const std::string& reason, bool memory_low) {
 void Broker::publish_settings() {
   config::Settings in_force = configuration_.settings;
   in_force.mqtt.literal_dots = in_force.mqtt.literal_dots.value_or(literal_dots_default_);
+  if (guest_rule_->keeps_local()) in_force.loopback_users.emplace_back("guest");
   in_force.mqtt.sparkplug = node_->started_with.mqtt.sparkplug;
   auto settings = std::make_shared<RuntimeSettings>();
   settings->limits = configuration_.settings.limits;
@@ -447,8 +473,9 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
   }
   const auto table =
       std::make_shared<const config::AccessTable>(in_force, node_->users.get()->table.get());
+  if (guest_rule_->update(control(), configuration_, in_force)) publish_settings();
   const Users users{table,
-                    configuration_.settings.loopback_users,
+                    node_->settings.get()->loopback_users,
                     &login_services_,
                     table->has_slow_hashes(),
                     credentials_.issuer,
@@ -478,16 +505,26 @@ void Broker::take_signal(int signal) {
   });
 }
 
-void Broker::follow(config::Configuration fresh, const Credentials& credentials) {
+void Broker::follow(const FilePlan& plan, const Credentials& credentials) {
   credentials_.replace_with(credentials);
   if (renewal_) renewal_->start();
-  fresh.settings.data_dir = configuration_.settings.data_dir;
-  configuration_ = std::move(fresh);
-  publish_settings();
+  apply(plan);
   alarms_->set_limits(configuration_.settings.limits);
   alarms_->check_now();
-  registry_->follow(configuration_);
+}
+
+void Broker::apply(const FilePlan& plan) {
+  const std::string data_dir = configuration_.settings.data_dir;
+  configuration_ = plan.configuration;
+  configuration_.settings.data_dir = data_dir;
+  if (!configuration_.settings.auth.oauth2) credentials_.issuer.reset();
+  if (!configuration_.settings.auth.http) credentials_.service.reset();
+  publish_settings();
+  registry_->follow(configuration_, plan.objects, plan.made);
   node_->file_definitions.set(configuration_.definitions);
+  node_->configuration_version.set(configuration_.applied.version);
+  log_held_changes(*node_->held_changes.get(), plan.held);
+  node_->held_changes.set(plan.held);
 }
 
 void Broker::request_stop() {

@@ -25,6 +25,7 @@ namespace leveret::server {
 class Alarms;
 class CertificateRenewal;
 class FederationLinks;
+class GuestRule;
 class History;
 class LinkLoops;
 class Registry;
@@ -34,6 +35,7 @@ class Shovels;
 class SysSampler;
 class Sockets;
 struct Control;
+struct FilePlan;
 struct HttpRequest;
 struct HttpResponse;
 
@@ -55,6 +57,8 @@ struct Replication {
   // Not empty: the process has these open, and the broker opens none.
   std::optional<std::vector<BrokerContext::Port>> ports = {};
   Reloads* reloads = nullptr;  // of a process that has the ports
+  // Of a cluster: whether all nodes have read this node's file since that time. It blocks.
+  std::function<bool(std::int64_t wall_ms)> all_have_read_file = {};
 };
 
 // The whole daemon: puts the rooms together, owns them and ends them in order.
@@ -88,7 +92,7 @@ class Broker {
   void send_clients_away();
 
   // For the Reloader, once start() has returned. The first two belong to the control loop.
-  void follow(config::Configuration fresh, const Credentials& credentials);
+  void follow(const FilePlan& plan, const Credentials& credentials);
   const config::Configuration& configuration() const { return configuration_; }
   BrokerContext& context() { return *node_; }
 
@@ -102,7 +106,12 @@ class Broker {
   Control& control() { return control_loop().part<Control>(); }
   bool in_cluster() const { return replication_.controls.lease_until != nullptr; }
   std::uint64_t handover_limit_bytes() const;
-  config::StoredDefinitions load_database();
+  void open_database();
+  // Completes `configuration_` from the stored one, which it returns.
+  config::Configuration carry_over(const config::StoredDefinitions& stored);
+  // Loads the stored definitions, and plans the changes of the file.
+  FilePlan load(config::StoredDefinitions& stored);
+  void apply(const FilePlan& plan);
   void publish_settings();
   void publish_users(const config::Catalog& before, const config::Catalog& in_force);
   void publish_alarm(const std::string& reason, bool memory_low);
@@ -136,6 +145,7 @@ class Broker {
   std::unique_ptr<Alarms> alarms_;
   LoginServices login_services_;
   std::unique_ptr<Registry> registry_;
+  std::unique_ptr<GuestRule> guest_rule_;
   std::unique_ptr<BrokerContext> node_;
   std::unique_ptr<History> history_;
   std::unique_ptr<SysSampler> sys_sampler_;

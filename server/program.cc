@@ -6,12 +6,18 @@
 #include <cstdlib>
 #include <exception>
 #include <fmt/ranges.h>
+#include <grp.h>
+#include <pwd.h>
 #include <spdlog/spdlog.h>
 #include <string>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <unistd.h>
+#include <vector>
 
+#include "config/metadata/remembered_row.h"
 #include "config/yaml/config_check.h"
+#include "config/yaml/input_files.h"
 #include "config/yaml/yaml_loader.h"
 #include "queue/store/posix_disk.h"
 #include "server/broker.h"
@@ -53,7 +59,11 @@ leveret::config::Configuration load(const Options& options) {
   auto configuration = options.config_file.empty()
                            ? leveret::config::load_yaml("", "built-in configuration")
                            : leveret::config::load_yaml_file(options.config_file);
-  leveret::server::apply_overrides(options, &configuration);
+  {
+    // The variables may name files with secrets, which --watch-config must know.
+    const leveret::config::InputRecorder recorder(&configuration.inputs);
+    leveret::server::apply_overrides(options, &configuration);
+  }
   return configuration;
 }
 
@@ -135,6 +145,7 @@ int serve(const Options& options) {
   if (opens_listeners) leveret::server::mark_open_listeners(data_dir);
   raise_descriptor_limit();
   const leveret::server::SystemClock clock;
+  configuration.as_read = leveret::config::identity_of(configuration, clock.wall_ms());
   const leveret::server::ConfigurationSource source{
       options.config_file,
       [options, place_listeners](leveret::config::Configuration* fresh) {
@@ -208,7 +219,21 @@ leveret::config::Configuration load_for_check(const Options& options) {
   return configuration;
 }
 
+// `docker exec` runs as root, which can read files that the image's broker cannot.
+void become_image_user() {
+  if (::geteuid() != 0 || ::access("/usr/local/bin/leveret-entrypoint", F_OK) != 0) return;
+  const passwd* user = ::getpwnam("leveret");
+  if (user == nullptr) return;
+  std::vector<gid_t> groups(static_cast<std::size_t>(::getgroups(0, nullptr)));
+  if (::getgroups(static_cast<int>(groups.size()), groups.data()) < 0) groups.clear();
+  std::erase(groups, gid_t{0});
+  if (::setgroups(groups.size(), groups.data()) != 0 || ::setgid(user->pw_gid) != 0 ||
+      ::setuid(user->pw_uid) != 0)
+    std::fputs("not checked: whether the user leveret can read the files\n", stderr);
+}
+
 int check_config(const Options& options) {
+  if (options.container) become_image_user();
   auto configuration = load_for_check(options);
   leveret::server::ConfiguredRoutes routes(configuration);
   for (const std::string& refusal : routes.refusals()) configuration.notices.push_back(refusal);

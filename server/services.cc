@@ -20,7 +20,7 @@ namespace leveret::server {
 Services::Services(const Management& management, const config::Settings& settings,
                    std::string local_key)
     : node_(management.node),
-      federation_(management.federation),
+      parts_(management),
       api_(management, settings.management.allowed_origins),
       local_key_(std::move(local_key)),
       management_{std::bind_front(&Services::plan_management, this), settings.management.max_body,
@@ -57,7 +57,7 @@ HttpPlan Services::plan_management(HttpRequest& request) {
 
 HttpPlan Services::plan_metrics(const HttpRequest& request) {
   return HttpTask{&scrapes_, scraper_of(request), 0,
-                  std::bind_front(answer_metrics, std::ref(node_), std::ref(federation_))};
+                  std::bind_front(answer_metrics, std::cref(parts_))};
 }
 
 HttpPlan Services::plan_local(const HttpRequest& request) {
@@ -100,7 +100,7 @@ void Services::accept_websocket(Service service, std::unique_ptr<Transport> tran
 }
 
 HttpResponse Services::answer(Service service, const HttpRequest& request) {
-  return service == Service::kMetrics ? answer_metrics(node_, federation_, request)
+  return service == Service::kMetrics ? answer_metrics(parts_, request)
                                       : api_.answer_locally(request);
 }
 

@@ -31,7 +31,7 @@ class Services {
   HttpPlan plan_local(const HttpRequest& request);
 
   BrokerContext& node_;
-  Federation& federation_;
+  const Management parts_;
   Api api_;
   const std::string local_key_;
   HttpLane files_{"ui-files", 2, 2};

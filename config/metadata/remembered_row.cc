@@ -5,7 +5,9 @@
 #include <tuple>
 #include <type_traits>
 
+#include "config/model/catalog.h"
 #include "config/yaml/included_definitions.h"
+#include "protocol/base/crypto.h"
 #include "protocol/field_table.h"
 
 namespace leveret::config {
@@ -55,11 +57,50 @@ auto stored_members(Definitions& it) {
 auto stored_members(ConfigurationFinding& it) {
   return std::tie(it.text);
 }
+auto stored_members(ParameterDefinition& it) {
+  return std::tie(it.vhost, it.component, it.name, it.value);
+}
+auto stored_members(QueueHold& it) {
+  return std::tie(it.vhost, it.name, it.message_ttl_ms, it.expires_ms, it.max_length,
+                  it.max_length_bytes, it.max_age_ms, it.key_ttl_ms, it.overflow,
+                  it.dead_letter_exchange, it.dead_letter_routing_key, it.dead_letter_strategy,
+                  it.waits_for_reload);
+}
+auto stored_members(AlternateHold& it) {
+  return std::tie(it.vhost, it.exchange, it.alternate);
+}
+auto stored_members(AppliedState& it) {
+  return std::tie(it.version, it.file.digest, it.file.time_ms, it.holds, it.absent_parameters,
+                  it.http_auth_digest, it.oauth_digest, it.alternates);
+}
+// The settings that decide about access, or about how long messages are kept.
+auto stored_members(Settings& it) {
+  return std::tie(it.loopback_users, it.auth.methods.backends, it.auth.methods.mechanisms,
+                  it.management.basic_auth, it.amqp10.enabled, it.amqp10.anonymous.allowed,
+                  it.amqp10.anonymous.user, it.amqp10.anonymous_is_local, it.mqtt.anonymous.allowed,
+                  it.mqtt.anonymous.user, it.mqtt.certificate_login, it.stomp.anonymous.allowed,
+                  it.stomp.anonymous.user, it.stomp.certificate_login, it.stomp.implicit_connect,
+                  it.websocket.allowed_origins, it.mqtt.session_max_messages,
+                  it.mqtt.session_max_bytes, it.mqtt.session_expiry_max_s,
+                  it.compatibility.rabbitmq4_quorum_queues, it.discarded.max_bytes,
+                  it.discarded.max_age_ms, it.default_queue_type, it.event_exchange.enabled,
+                  it.event_exchange.vhost);
+}
+// Whom a login service admits. These are only compared, because a URL may hold a secret.
+auto stored_members(HttpAuthSettings& it) {
+  return std::tie(it.user_url, it.vhost_url, it.resource_url, it.topic_url);
+}
+auto stored_members(OAuthSettings& it) {
+  return std::tie(it.resource_server_id, it.issuer, it.jwks_url, it.algorithms, it.scope_prefix,
+                  it.additional_scopes_key, it.verify_aud, it.require_exp);
+}
 auto stored_members(Configuration& it) {
   return std::tie(it.file, it.definitions, it.users_configured, it.opens_container_listeners,
                   it.settings.loopback_users, it.settings.event_exchange.enabled,
                   it.settings.event_exchange.vhost, it.settings.auth.methods.backends,
-                  it.settings.auth.methods.mechanisms, it.findings, it.settings.amqp10.enabled);
+                  it.settings.auth.methods.mechanisms, it.findings, it.settings.amqp10.enabled,
+                  it.applied, it.settings, it.definitions.parameters, it.loopback_users_configured,
+                  it.opens_guest_by_default, it.default_login_given);
 }
 
 // Lists and structures become tables whose entries have no names.
@@ -73,6 +114,8 @@ void write_member(protocol::FieldTableBuilder& out, Member& member) {
     protocol::FieldTableBuilder parts;
     if constexpr (requires { member.begin(); }) {
       for (auto& item : member) write_member(parts, item);
+    } else if constexpr (requires { member.has_value(); }) {
+      if (member) write_member(parts, *member);
     } else {
       std::apply([&parts](auto&... part) { (write_member(parts, part), ...); },
                  stored_members(member));
@@ -99,6 +142,8 @@ void read_member(protocol::FieldTable::Iterator& next, Member& member) {
     if constexpr (requires { member.begin(); }) {
       member.clear();
       while (parts != end) read_member(parts, member.emplace_back());
+    } else if constexpr (requires { member.has_value(); }) {
+      if (parts != end) read_member(parts, member.emplace());
     } else {
       std::apply([&parts](auto&... part) { (read_member(parts, part), ...); },
                  stored_members(member));
@@ -121,11 +166,97 @@ void drop_durable_objects(Definitions* all) {
   });
 }
 
+std::string digest_of_members(auto... members) {
+  protocol::FieldTableBuilder bytes;
+  (write_member(bytes, members), ...);
+  return encode_hex(sha256(bytes.bytes()));
+}
+
+std::string digest_of_oauth(const AuthSettings& auth) {
+  std::string digest = digest_of_members(auth.oauth2);
+  if (!auth.oauth2) return digest;
+  for (const auto& [alias, scopes] : auth.oauth2->scope_aliases)
+    digest = digest_of_members(digest, alias, scopes);
+  return digest;
+}
+
+bool may_hold_password(const ParameterDefinition& parameter) {
+  return parameter.value.find('@') != std::string::npos ||
+         parameter.value.find("password") != std::string::npos;
+}
+
+// Replaces what may be secret by its digest.
+void hide_secrets(Configuration* kept) {
+  for (ParameterDefinition& it : kept->definitions.parameters) {
+    if (may_hold_password(it))
+      kept->applied.absent_parameters.push_back(
+          {it.vhost, it.component, it.name, digest_of_members(it.value)});
+  }
+  std::erase_if(kept->definitions.parameters, may_hold_password);
+  if (kept->is_outdated) return;
+  kept->applied.http_auth_digest = digest_of_members(kept->settings.auth.http);
+  kept->applied.oauth_digest = digest_of_oauth(kept->settings.auth);
+}
+
 }  // namespace
+
+FileIdentity identity_of(const Configuration& file, std::int64_t read_at_ms) {
+  if (!file.settings.cluster) return {"", read_at_ms};
+  Definitions all = file.definitions;
+  // Each process salts a password differently.
+  for (UserDefinition& user : all.users) {
+    if (!user.password.text.empty()) user.password_hash = user.password.text;
+  }
+  // The digest is stored. Without the secret, it would be a fast hash for guessing those passwords.
+  return {digest_of_members(file.settings.cluster->secret, all, all.parameters, file.settings,
+                            file.loopback_users_configured, file.settings.auth.http,
+                            digest_of_oauth(file.settings.auth)),
+          read_at_ms};
+}
+
+void copy_replicated(const Configuration& applied, Configuration* file) {
+  const Keyed<ParameterDefinition> own = catalog_of(file->definitions).parameters;
+  Settings settings = applied.settings;
+  stored_members(file->settings) = stored_members(settings);
+  file->definitions = applied.definitions;
+  file->users_configured = applied.users_configured;
+  file->default_login_given = applied.default_login_given;
+  file->loopback_users_configured = applied.loopback_users_configured;
+  file->opens_guest_by_default = applied.opens_guest_by_default;
+  file->applied = applied.applied;
+  const auto report = [file](const std::string& what) {
+    file->add_finding("setting_ignored",
+                      what +
+                          " is not in use, because this node's file does not have it as the "
+                          "cluster has applied it. Update the file, and run `leveretctl reload`");
+  };
+  std::erase_if(file->applied.absent_parameters, [&](const ParameterDefinition& absent) {
+    const ParameterDefinition* same = own.get(catalog_key(absent));
+    const bool is_known = same != nullptr && digest_of_members(same->value) == absent.value;
+    is_known ? file->definitions.parameters.push_back(*same)
+             : report("the " + absent.component + " '" + absent.name + "' in vhost '" +
+                      absent.vhost + "'");
+    return is_known;
+  });
+  AuthSettings& auth = file->settings.auth;
+  if (digest_of_members(auth.http) != applied.applied.http_auth_digest) {
+    auth.http.reset();
+    report("auth.http");
+  }
+  if (digest_of_oauth(auth) != applied.applied.oauth_digest) {
+    auth.oauth2.reset();
+    report("auth.oauth2");
+  }
+}
 
 Change remembered_row(const Configuration& applied) {
   Configuration kept = applied;
-  drop_durable_objects(&kept.definitions);
+  if (kept.settings.cluster) {
+    hide_secrets(&kept);
+  } else {
+    drop_durable_objects(&kept.definitions);
+    kept.definitions.parameters.clear();
+  }
   std::erase_if(kept.findings,
                 [](const auto& it) { return std::string_view(it.trouble) != kDefinitionsEmpty; });
   protocol::FieldTableBuilder value;
@@ -134,11 +265,14 @@ Change remembered_row(const Configuration& applied) {
                        Origin::kConfiguration);
 }
 
+bool is_remembered_row(const ParameterDefinition& row, Origin origin) {
+  return origin == Origin::kConfiguration && row.component == kRememberedComponent &&
+         row.name == kRememberedName;
+}
+
 std::optional<Configuration> read_remembered_row(const StoredDefinitions& stored) {
   for (const auto& [row, origin] : stored.parameters) {
-    if (origin != Origin::kConfiguration || row.component != kRememberedComponent ||
-        row.name != kRememberedName)
-      continue;
+    if (!is_remembered_row(row, origin)) continue;
     Configuration remembered;
     auto value = protocol::FieldTable(row.value).begin();
     read_member(value, remembered);

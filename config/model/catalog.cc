@@ -174,6 +174,34 @@ Catalog merged(const Catalog& file, const Catalog& made) {
   return all;
 }
 
+Catalog left_by_file(const Catalog& last, const Catalog& file, Catalog made) {
+  const Keyed<VhostDefinition> vhosts = made.vhosts;
+  // Earlier releases have only hidden what `last` declares.
+  const auto take_over = [](auto, auto, const auto& old, const auto& fresh, auto& own) {
+    own.remove_if(
+        [&](const auto& it) { return old.declares(it.first) || fresh.declares(it.first); });
+  };
+  each_kind(take_over, last, file, made);
+  made.vhosts = vhosts;
+  const auto is_of_removed_user = [&](const auto& it) {
+    return last.users.declares({it.second.user}) && !file.users.contains({it.second.user});
+  };
+  made.permissions.remove_if(is_of_removed_user);
+  made.topic_permissions.remove_if(is_of_removed_user);
+  for (const auto& [key, user] : file.users) {
+    const UserDefinition* old = last.users.get(key);
+    const UserDefinition* own = made.users.get(key);
+    if (old == nullptr || own == nullptr || old->password_hash == user.password_hash ||
+        user.password.text == "guest")
+      continue;
+    UserDefinition changed = *own;
+    changed.password_hash = user.password_hash;
+    changed.hashing_algorithm = user.hashing_algorithm;
+    made.users.put(changed);
+  }
+  return made;
+}
+
 Catalog orphans_of(const Catalog& all, const Catalog& in_force) {
   Catalog orphans;
   const auto collect = [](auto, auto, const auto& with, const auto& without, auto& keyed) {

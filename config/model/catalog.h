@@ -92,6 +92,11 @@ Catalog made_at_run_time(const StoredDefinitions& stored);
 // the built-in ones. Orphans are kept.
 Catalog merged(const Catalog& file, const Catalog& made);
 
+// Returns what is left of `made` when the file changes from `last` to `file`. The file takes over
+// what it declares, except for vhosts, so a later removal uncovers nothing. A removed user loses
+// all permissions, and a new default password replaces one that was set at run time.
+Catalog left_by_file(const Catalog& last, const Catalog& file, Catalog made);
+
 // Returns the definitions of `all` that `in_force` lacks because their user or vhost is missing.
 Catalog orphans_of(const Catalog& all, const Catalog& in_force);
 

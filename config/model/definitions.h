@@ -1,7 +1,9 @@
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -55,6 +57,14 @@ struct UserLimits {
   bool operator==(const UserLimits&) const = default;
 };
 
+// A password as the configuration gives it. It is never stored, and it does not make two users
+// differ.
+struct ClearPassword {
+  std::string text;  // empty: only the hash is known
+
+  bool operator==(const ClearPassword&) const { return true; }
+};
+
 struct UserDefinition {
   std::string name;
   // As RabbitMQ's password_hash: base64 of salt and digest. Empty: the user cannot log in with a
@@ -64,6 +74,7 @@ struct UserDefinition {
   std::vector<std::string> tags;
   UserLimits limits;
   bool built_in = false;
+  ClearPassword password = {};
 
   bool operator==(const UserDefinition&) const = default;
 };
@@ -156,6 +167,9 @@ struct Definitions {
   std::vector<QueueDefinition> queues;
   std::vector<BindingDefinition> bindings;
   std::vector<ParameterDefinition> parameters;
+  // The included file of each definition that has one: by its section, its vhost or "/", and its
+  // name. A permission has the name of its user, and a binding "SOURCE DESTINATION KEY".
+  std::map<std::array<std::string, 3>, std::string> included_from = {};
 };
 
 }  // namespace leveret::config

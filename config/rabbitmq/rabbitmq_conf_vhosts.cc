@@ -93,7 +93,7 @@ VhostDefaults::ForPolicy read_default_policy(ConfGroup& group) {
 VhostDefaults::ForUser read_user_of_vhosts(ConfGroup& group) {
   UserDefinition user{group.name(), "", std::string(kSaltedSha256), {"monitoring"}, {}};
   if (const auto password = group.take("password"); password && !password->text().empty())
-    user.password_hash = hash_configured_password(user.name, password->text());
+    set_configured_password(password->text(), &user);
   if (const auto tags = group.take("tags")) user.tags = split_words(tags->text(), ", ");
   return {group.vhosts("vhost_pattern"),
           std::move(user),

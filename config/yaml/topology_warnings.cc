@@ -36,6 +36,8 @@ class TopologyWarnings {
     for (const VhostDefinition& vhost : all_.vhosts) {
       default_types_[vhost.name] = vhost.default_queue_type;
       direct_.emplace(vhost.name, "amq.direct");
+      topic_.emplace(vhost.name, "amq.topic");
+      direct_keys_[{vhost.name, "amq.direct"}];
     }
     for (std::size_t i = 0; i < all_.exchanges.size(); ++i)
       check_exchange(all_.exchanges[i], sources_.exchanges[i]);
@@ -64,6 +66,8 @@ class TopologyWarnings {
         effective_exchange(std::nullopt,
                            policies_.match(key.first, PolicyTarget::kExchange, key.second))
             .alternate_exchange;
+    if (type == "topic") topic_.insert(key);
+    if (type == "direct" && !has_alternate) direct_keys_[key];
     // These two types are meant to get their bindings later.
     if (!has_alternate && type != "x-router" && type != "x-recent-history") unbound_[key] = &item;
 
@@ -82,6 +86,17 @@ class TopologyWarnings {
     const Key source{binding.vhost, binding.source};
     unbound_.erase(source);
     const std::vector<std::string> words = split_words(binding.routing_key, ".");
+    if (const auto keys = direct_keys_.find(source); keys != direct_keys_.end())
+      keys->second.insert(binding.routing_key);
+    const auto has_false_wildcard = [](const std::string& word) {
+      return word == "+" || (word.size() > 1 && word.find_first_of("#*") != std::string::npos) ||
+             word.find("/+") != std::string::npos;
+    };
+    if (std::ranges::any_of(words, has_false_wildcard) && topic_.contains(source)) {
+      notices_.push_back(item.located(
+          "the routing key is compared literally where it seems to have a wildcard; only * and # "
+          "are wildcards, and only as whole words between dots, as in `sensors.#`"));
+    }
     if ((has_word(words, "#") || has_word(words, "*")) && direct_.erase(source) != 0) {
       notices_.push_back(
           item.located("the routing key has a wildcard, but the source is a direct exchange, which "
@@ -103,6 +118,9 @@ class TopologyWarnings {
         effective_queue(declared, policies_.match(queue.vhost, target, queue.name),
                         policies_.match_operator(queue.vhost, target, queue.name));
     check_dead_letter_exchange({queue.vhost, settings.dead_letter_exchange.value_or("")});
+    if (settings.dead_letter_routing_key)
+      check_dead_letter_key({queue.vhost, settings.dead_letter_exchange.value_or("")},
+                            *settings.dead_letter_routing_key, item);
     if (settings.dead_letter_strategy != DeadLetterStrategy::kAtLeastOnce) return;
     for (const auto& policy : applied.policies) judged_.emplace(policy->vhost, policy->name);
     if (!settings.keeps_dead_letters()) notices_.push_back(item.located(kAtLeastOnce));
@@ -112,6 +130,10 @@ class TopologyWarnings {
   void check_policy(const PolicyDefinition& policy, const YamlValue& item) {
     check_dead_letter_exchange(
         {policy.vhost, text_in_table(policy.definition, "dead-letter-exchange")});
+    if (const auto key = text_in_table(policy.definition, "dead-letter-routing-key"); !key.empty())
+      check_dead_letter_key(
+          {policy.vhost, text_in_table(policy.definition, "dead-letter-exchange")},
+          std::string(key), item);
     if (!policy.merge && !judged_.contains({policy.vhost, policy.name}) &&
         text_in_table(policy.definition, "dead-letter-strategy") == "at-least-once" &&
         text_in_table(policy.definition, "overflow") != "reject-publish") {
@@ -125,6 +147,16 @@ class TopologyWarnings {
           "this dead-letter exchange has no binding, so its messages reach no queue; add one to "
           "`bindings`, unless a client binds a queue"));
     }
+  }
+
+  void check_dead_letter_key(const Key& exchange, const std::string& key, const YamlValue& item) {
+    const auto keys = direct_keys_.find(exchange);
+    if (keys == direct_keys_.end() || keys->second.empty() || !keys->second.insert(key).second)
+      return;
+    notices_.push_back(item.located(
+        "the dead-letter routing key matches no binding of the exchange '" +
+        std::string(exchange.second) +
+        "', so dead letters reach no queue; correct it, unless a client binds a queue"));
   }
 
   // `matches` has the strongest policy first.
@@ -145,6 +177,9 @@ class TopologyWarnings {
   const PolicySet competing_{competing_policies(all_.policies),
                              competing_policies(all_.operator_policies)};
   std::map<std::string_view, std::string_view> default_types_;  // by vhost
+  std::set<Key> topic_;
+  // The keys of each direct exchange that are bound, or were reported.
+  std::map<Key, std::set<std::string>> direct_keys_;
   // An exchange leaves these two when it is reported.
   std::set<Key> direct_;
   std::map<Key, const YamlValue*> unbound_;

@@ -46,6 +46,18 @@ class DefinitionsReader final : private DefinitionReader {
   }
 
  private:
+  void note_included(std::string_view section, const YamlNode& item) {
+    if (item.place.file == nullptr) return;
+    const auto text = [&item](const char* key, const std::string& otherwise = "") {
+      const YamlNode* value = value_of(item, key);
+      return value == nullptr ? otherwise : value->text;
+    };
+    const std::string name = section == "bindings" ? text("source") + " " + text("destination") +
+                                                         " " + text("routing_key")
+                                                   : text("name", text("user", item.text));
+    out_.included_from[{std::string(section), text("vhost", "/"), name}] = *item.place.file;
+  }
+
   template <typename Read>
   void each_item(std::string_view section, Read read_item) {
     const auto value = top_.find(section);
@@ -54,6 +66,7 @@ class DefinitionsReader final : private DefinitionReader {
     std::vector<YamlValue> items;
     ConfigCheck::attempt([&] { items = value->items(); });
     for (const YamlValue& item : items) {
+      note_included(section, item.node());
       const auto read_one = [&] { read_item(item); };
       try {
         if (item.node().foreign) {

@@ -13,6 +13,7 @@
 #include "config/yaml/definition_warnings.h"
 #include "config/yaml/included_definitions.h"
 #include "config/yaml/input_files.h"
+#include "config/yaml/setting_warnings.h"
 #include "config/yaml/topology_warnings.h"
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_definitions.h"
@@ -145,21 +146,6 @@ void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
     listener.beside_amqp = listener.address.empty();
 }
 
-// FNV-1a. The keys of a mapping may stand in any order.
-std::uint64_t digest_of(const YamlNode& node, std::string_view key = "") {
-  std::uint64_t digest = 0xcbf29ce484222325;
-  const auto add = [&digest](std::uint64_t part) { digest = (digest ^ part) * 0x100000001b3; };
-  for (const std::string_view text : {key, std::string_view(node.text)}) {
-    for (const char letter : text) add(static_cast<unsigned char>(letter));
-    add(text.size());
-  }
-  for (const YamlNode& item : node.items) add(digest_of(item));
-  std::uint64_t entries = 0;
-  for (const YamlEntry& entry : node.entries) entries += digest_of(entry.value, entry.key);
-  add(entries);
-  return digest;
-}
-
 void note_cluster(const YamlFields& top, Configuration* result) {
   for (const char* key : {"vhosts",
                           "users",
@@ -259,6 +245,7 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   if (ConfigCheck::has_errors()) return result;
   warn_about_definitions(top, sources, &result);
   warn_about_topology(sources, &result);
+  if (!conf) warn_about_settings(top, &result);
   if (!conf) note_short_timeouts(top, &result.notices);
   result.users_configured = top.find("users").has_value();
   // A list with only other protocols keeps the default AMQP listener.
@@ -275,7 +262,8 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   note_users_without_password(top, &result.notices);
   if (!conf) note_blank_loopback_users(top, &result);
   note_unused_proxy(top, &result);
-  for (const YamlEntry& it : root.entries) result.section_digests[it.key] = digest_of(it.value);
+  for (const YamlEntry& it : root.entries)
+    result.sections[it.key] = summarise_section(it.key, it.value);
   if (result.settings.cluster) note_cluster(top, &result);
   shorten(&result.notices);
   return result;

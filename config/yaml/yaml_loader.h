@@ -7,8 +7,10 @@
 #include <vector>
 
 #include "config/model/definitions.h"
+#include "config/model/queue_hold.h"
 #include "config/model/vhost_defaults.h"
 #include "config/settings.h"
+#include "config/yaml/section_summary.h"
 
 namespace leveret::config {
 
@@ -16,6 +18,26 @@ namespace leveret::config {
 struct ConfigurationFinding {
   const char* trouble;  // a stable identifier
   std::string text;
+};
+
+// Identifies the definitions and access settings of a cluster node's file.
+struct FileIdentity {
+  std::string digest;        // see identity_of(); empty without a cluster
+  std::int64_t time_ms = 0;  // since 1970
+};
+
+// What the broker stores about the configuration that it has applied.
+struct AppliedState {
+  // Counts the different files that a cluster has applied. 0: release 0.3.0 or earlier has applied
+  // it.
+  std::int64_t version = 0;
+  FileIdentity file;  // with the time when it was first applied
+  std::vector<QueueHold> holds;
+  std::vector<AlternateHold> alternates;
+  // In a cluster: shovels and upstreams with passwords that this node lacks, each with the digest
+  // of its value.
+  std::vector<ParameterDefinition> absent_parameters;
+  std::string http_auth_digest, oauth_digest;  // in a cluster
 };
 
 struct Configuration {
@@ -36,6 +58,7 @@ struct Configuration {
   // The file that the definitions come from. With `is_empty`, only carry_over.h sets it.
   std::string file;
   bool forgets_last = false;               // --forget-configuration
+  bool allows_loss = false;                // --allow-loss, for the file that the start has read
   bool opens_container_listeners = false;  // see server/runtime/options/container_listeners.h
   std::vector<ConfigurationFinding> findings;
   bool from_rabbitmq_conf = false;
@@ -46,14 +69,19 @@ struct Configuration {
   // Whether the file has these keys, whatever they say: defaults for containers stand in if not.
   bool listeners_configured = false;
   bool loopback_users_configured = false;
+  bool opens_guest_by_default = false;   // a container has emptied loopback_users
   bool amqp10_vhost_configured = false;  // in YAML, where it outranks the default vhost
   // What stands in the file and has no effect, or hardly the one that was meant, each with its
   // place. For the log, at start and at every reload.
   std::vector<std::string> notices;
   // In a cluster: of each key of the top level that should say the same on all nodes.
   std::map<std::string, std::uint64_t> digests;
-  // Of every key of the top level, so that a reload can name those that have changed.
-  std::map<std::string, std::uint64_t> section_digests;
+  // For each key of the top level, so that a reload can say what has changed.
+  std::map<std::string, SectionSummary> sections;
+  FileIdentity as_read;  // with the time when this process read it
+  // In a cluster: the definitions and access settings are the stored ones, not those of the file.
+  bool is_outdated = false;
+  AppliedState applied;
   // What was read from the disk, for --watch-config and a node's restart. See input_files.h.
   std::map<std::string, std::string> inputs;
 };

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <memory>
 #include <string_view>
+#include <unistd.h>
 
 #include <boost/nowide/utf/convert.hpp>
 
@@ -79,6 +80,11 @@ struct CloseFile {
 
 std::string read_text_from_disk(const std::string& path) {
   const std::unique_ptr<std::FILE, CloseFile> file(std::fopen(path.c_str(), "rb"));
+  if (!file && errno == EACCES) {
+    throw ConfigError(path + ": cannot be opened: " + std::strerror(EACCES) +
+                      "; the broker runs as user " + std::to_string(::geteuid()) +
+                      ", who must be able to read it");
+  }
   if (!file) {
     throw ConfigError(path + ": cannot be opened: " + std::strerror(errno) +
                       "; expected a readable YAML file");

@@ -88,16 +88,19 @@ void read_password(const YamlFields& fields, UserDefinition* user) {
     return;
   }
   if (algorithm) algorithm->fail("is set without password_hash; expected both or none");
-  user->password_hash = hash_configured_password(user->name, read_clear_text(*given, given_key));
+  set_configured_password(read_clear_text(*given, given_key), user);
 }
 
 }  // namespace
 
-std::string hash_configured_password(const std::string& user, const std::string& password) {
+void set_configured_password(const std::string& password, UserDefinition* user) {
   constexpr std::size_t kSaltBytes = 4;  // of kSaltedSha256
   static const std::string kProcessKey = random_bytes(32);
-  const std::string salt = sha256(kProcessKey + sha256(user) + password).substr(0, kSaltBytes);
-  return encode_base64(salt + sha256(salt + password));
+  const std::string salt =
+      sha256(kProcessKey + sha256(user->name) + password).substr(0, kSaltBytes);
+  user->password_hash = encode_base64(salt + sha256(salt + password));
+  user->hashing_algorithm = kSaltedSha256;
+  user->password.text = password;
 }
 
 PublishLimits read_publish_limits(const YamlFields& limits) {
@@ -136,8 +139,7 @@ UserDefinition read_user(const YamlValue& value) {
 UserDefinition default_user() {
   UserDefinition user;
   user.name = kDefaultUserName;
-  user.password_hash = hash_configured_password(user.name, "guest");
-  user.hashing_algorithm = kSaltedSha256;
+  set_configured_password("guest", &user);
   user.tags = {"administrator"};
   user.built_in = true;
   return user;

@@ -9,9 +9,9 @@ namespace leveret::config {
 
 inline constexpr const char* kDefaultUserName = "guest";
 
-// A kSaltedSha256 hash that is the same for the same user and password while this process runs. A
-// new hash would look like a new password after a reload, and end the user's sessions.
-std::string hash_configured_password(const std::string& user, const std::string& password);
+// Sets a kSaltedSha256 hash that is the same for the same user and password while this process
+// runs. A new hash would look like a new password after a reload, and end the user's sessions.
+void set_configured_password(const std::string& password, UserDefinition* user);
 
 // The keys max_publish_rate and max_publish_bytes_rate of a user's or vhost's limits. Throws
 // ConfigError.

@@ -117,6 +117,21 @@ void Store::visit_restored(StoreId id, const std::function<void(Entry&)>& visit)
   }
 }
 
+std::pair<std::uint64_t, std::uint64_t> Store::size_of_unclaimed(StoreId id) {
+  const Lock lock(restored_mutex_);
+  const auto at = recovered_.queues.find(id);
+  if (at == recovered_.queues.end()) return {};
+  std::uint64_t messages = at->second.entries.size();
+  std::uint64_t bytes = 0;
+  for (const Entry& entry : at->second.entries) bytes += entry.message->body_size();
+  for (const Page& page : at->second.pages) {
+    if (page.resident) continue;
+    messages += page.count;
+    bytes += page.unmeasured ? page.location.total_bytes() : page.body_bytes;
+  }
+  return {messages, bytes};
+}
+
 std::map<StoreId, std::size_t> Store::unclaimed() {
   const Lock lock(restored_mutex_);
   std::map<StoreId, std::size_t> found;

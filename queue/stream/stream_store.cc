@@ -28,6 +28,17 @@ std::set<std::uint64_t> StreamStore::unclaimed() {
   return ids;
 }
 
+std::pair<std::uint64_t, std::uint64_t> StreamStore::size_of_unclaimed(std::uint64_t id) {
+  const Lock lock(mutex_);
+  std::pair<std::uint64_t, std::uint64_t> size;
+  if (!unclaimed_.contains(id)) return size;
+  for (const Segment& segment : unclaimed_.at(id).segments) {
+    size.first += segment.messages;
+    size.second += segment.bytes;
+  }
+  return size;
+}
+
 std::uint64_t StreamStore::drop_unclaimed() {
   const Lock lock(mutex_);
   std::uint64_t messages = 0;

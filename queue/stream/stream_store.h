@@ -41,6 +41,8 @@ class StreamStore {
   StoredStream take(std::uint64_t id);
   // The streams that nobody has taken yet.
   std::set<std::uint64_t> unclaimed();
+  // The messages and bytes in the files of such a stream.
+  std::pair<std::uint64_t, std::uint64_t> size_of_unclaimed(std::uint64_t id);
   // Removes the streams that nobody has taken, and returns how many messages they had.
   std::uint64_t drop_unclaimed();
   // Removes all files of a stream, after the writer's earlier jobs. `segments` must list all its

@@ -1,12 +1,15 @@
 #include "server/reload/file_watch.h"
 
 #include <array>
+#include <filesystem>
 #include <fmt/format.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <vector>
 
 #include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/yaml/yaml_text.h"
 
 namespace leveret::server {
 
@@ -69,6 +72,35 @@ int FileWatch::poll() {
   if (!open_files_.empty() && ++open_polls_ < kOpenPollsMax) return 0;
   open_files_.clear();
   return ++quiet_polls_;
+}
+
+std::string find_edited_file(const config::Configuration& configuration) {
+  for (const std::string& path : config::paths_of(configuration.inputs)) {
+    const auto text = configuration.inputs.find(config::text_input_key(path));
+    struct stat status {};
+    if (text == configuration.inputs.end() || ::stat(path.c_str(), &status) != 0 ||
+        !S_ISREG(status.st_mode) ||
+        status.st_ctim.tv_sec + 1 < configuration.as_read.time_ms / 1000)
+      continue;
+    try {
+      if (config::read_text_file(path) != text->second) return path;
+    } catch (const config::ConfigError&) {
+      return path;
+    }
+  }
+  return "";
+}
+
+std::string input_replaced_by(const std::string& previewed, const std::string& main_file,
+                              const config::InputFiles& inputs) {
+  namespace fs = std::filesystem;
+  std::vector<std::string> namesakes;
+  for (const std::string& path : config::paths_of(inputs)) {
+    if (inputs.contains(config::text_input_key(path)) &&
+        fs::path(path).filename() == fs::path(previewed).filename())
+      namesakes.push_back(path);
+  }
+  return config::text_input_key(namesakes.size() == 1 ? namesakes.front() : main_file);
 }
 
 }  // namespace leveret::server

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/yaml/input_files.h"
+#include "config/yaml/yaml_loader.h"
 
 namespace leveret::server {
 
@@ -38,5 +39,13 @@ class FileWatch {
   int quiet_polls_ = 0;
   int open_polls_ = 0;
 };
+
+// Returns a file of the configuration whose text has changed since it was read. Empty: there is
+// none.
+std::string find_edited_file(const config::Configuration& configuration);
+// Returns the key of the input that a previewed file stands for: the only included file with its
+// name, or else the main file.
+std::string input_replaced_by(const std::string& previewed, const std::string& main_file,
+                              const config::InputFiles& inputs);
 
 }  // namespace leveret::server

@@ -6,313 +6,296 @@
 #include <set>
 #include <utility>
 
-#include "protocol/base/words.h"
-#include "server/core/control/apply.h"
 #include "server/core/control/rows.h"
-#include "server/management/diagnosis/loss_preview.h"
-#include "server/runtime/loop/call.h"
+#include "server/management/api/shapes.h"
+#include "server/reload/planned_state.h"
 
 namespace leveret::server {
+
 namespace {
 
-// Only policies are shown with values. Users and parameters hold secrets.
-template <typename Definition>
-std::string plan_line(std::string_view kind, const Definition* old, const Definition* fresh) {
-  const Definition& it = fresh != nullptr ? *fresh : *old;
-  if constexpr (requires { it.pattern; }) {
-    std::string text = describe_definition(kind, it.vhost, it.name);
-    if (fresh == nullptr) return text;
-    const std::string keys = describe_table_change(old ? old->definition : "", it.definition);
-    return keys.empty() ? text : text + ": " + keys;
-  } else if constexpr (requires { it.component; }) {
-    return describe_definition(it.component + " " + std::string(kind), it.vhost, it.name);
-  } else if constexpr (requires { it.user; }) {
-    return describe_definition(kind, it.vhost, it.user);
-  } else {
-    return describe_definition(kind, "", it.name);
-  }
-}
-
-// Whether a stricter TTL or length limit would act on the queue's unacked messages after a requeue.
-bool endangers_unacked(const QueueRow& queue, const config::QueueSettings& then) {
-  const auto& depth = queue.state.depth;
-  const config::QueueSettings& now = queue.listed.settings;
-  if (depth.unacked == 0 || queue.state.stream) return false;
-  const auto exceeds = [&](auto member, std::uint64_t amount) {
-    const auto limit = [member](const config::QueueSettings& it) {
-      return it.overflow == config::Overflow::kDropHead ? (it.*member).value_or(INT64_MAX)
-                                                        : INT64_MAX;
-    };
-    return limit(then) < limit(now) && std::cmp_greater(amount, limit(then));
-  };
-  return then.message_ttl_ms.value_or(INT64_MAX) < now.message_ttl_ms.value_or(INT64_MAX) ||
-         exceeds(&config::QueueSettings::max_length, depth.ready + depth.unacked) ||
-         exceeds(&config::QueueSettings::max_length_bytes, depth.ready_bytes + depth.unacked_bytes);
-}
-
-class DefinitionPlan {
+class Planner {
  public:
-  DefinitionPlan(BrokerContext& node, const config::Configuration& fresh, ReloadReport& report)
-      : node_(node), fresh_(fresh), report_(report) {
-    config::Configuration all;
-    all.settings = fresh.settings;
-    all.definitions = config::definitions_of(after_);
-    policies_ = Policies(all);
-    for (const auto& queue : fresh.definitions.queues)
-      file_queues_[{queue.vhost, queue.name}] = &queue;
-    for (const auto& binding : fresh.definitions.bindings)
-      file_bindings_[binding.vhost].insert(to_binding(binding));
+  Planner(const Control& control, const config::Configuration& last, const Backlogs& backlogs,
+          Consent consent, FilePlan& plan)
+      : control_(control), last_(last), backlogs_(backlogs), consent_(consent), plan_(plan) {}
+
+  // An exchange that keeps its old type also keeps its old bindings, and so do the routes to it.
+  void hold_conflicts() {
+    std::vector<Drift> drifts;
+    for (std::size_t at = 0; find_some_drift(control_, plan_.objects, &at, &drifts);) {
+    }
+    for (const Drift& it : drifts) {
+      if (it.state != Drift::State::kConflict) continue;
+      plan_.held.push_back(
+          {it.kind, it.vhost, it.name, it.object,
+           fmt::format("{} cannot be applied; delete the {} first, or undo the change",
+                       it.difference, it.kind),
+           true});
+      if (it.changes_routing) frozen_.insert({it.vhost, it.name});
+    }
+    std::set<std::string> full_vhosts;
+    const auto refusals = predict_refusals(control_, plan_.objects, plan_.policies);
+    if (frozen_.empty() && refusals.empty()) return;
+    const auto removed =
+        PlannedState(control_, plan_.objects, plan_.policies, plan_.policies).removed_bindings();
+    for (const PredictedRefusal& it : refusals) {
+      plan_.held.push_back({"vhost", it.vhost, it.vhost, it.text, "", true});
+      if (it.router.empty()) full_vhosts.insert(it.vhost);
+      if (removed.contains({it.vhost, it.router})) frozen_.insert({it.vhost, it.router});
+    }
+    const std::set<PlanName> sources = hold_new_bindings(full_vhosts);
+    for (const auto& [source, bindings] : removed) {
+      if (!sources.contains(source)) continue;
+      for (const exchange::Binding& it : bindings)
+        keep_binding(source.first, it, "its replacement cannot be applied");
+    }
   }
 
-  void add_catalog() {
-    const auto compare = [this](std::string_view kind, auto member) {
-      each_difference(before_.*member, after_.*member,
-                      [&](const auto&, const auto* old, const auto* fresh) {
-                        report_.add(old == nullptr     ? "add"
-                                    : fresh == nullptr ? "remove"
-                                                       : "change",
-                                    plan_line(kind, old, fresh));
-                      });
-    };
-    compare("vhost", &config::Catalog::vhosts);
-    compare("user", &config::Catalog::users);
-    compare("permissions of user", &config::Catalog::permissions);
-    compare("topic permissions of user", &config::Catalog::topic_permissions);
-    compare("policy", &config::Catalog::policies);
-    compare("operator policy", &config::Catalog::operator_policies);
-    compare("parameter", &config::Catalog::parameters);
+  void hold_queues(const Policies& before) {
+    const PlannedState state(control_, plan_.objects, plan_.policies, before);
+    std::set<PlanName> queues;
+    arrivals_ = state.expected_arrivals(backlogs_);
+    for (const auto& [queue, backlog] : arrivals_) queues.insert(queue);
+    for (const auto& [queue, backlog] : backlogs_) queues.insert(queue);
+    for (const config::QueueDefinition& queue : plan_.objects.queues)
+      queues.insert({queue.vhost, queue.name});
+    for (const PlanName& queue : queues) review_queue(state, before, queue);
+    plan_.policies.set_holds(plan_.configuration.applied.holds);
+    for (config::QueueDefinition& queue : plan_.objects.queues) {
+      if (plan_.policies.holds().contains({queue.vhost, queue.name}) &&
+          has_new_arguments(control_, queue))
+        queue.arguments = control_.vhosts.find(queue.vhost)->queues.at(queue.name).arguments;
+    }
   }
 
-  void add_objects(bool is_signal) {
-    const auto refuse = [&](const std::string& text) {
-      is_signal ? report_.add("skip", text) : report_.fail(text);
-    };
-    for (const Drift& drift : find_drift(node_, fresh_.definitions)) {
-      const std::string change = drift.object + ": " + drift.difference;
-      if (drift.state == Drift::State::kMissing) {
-        report_.add("add", drift.object);
-      } else if (drift.state == Drift::State::kConflict) {
-        refuse(fmt::format("{} cannot be applied; delete the {} first, or undo the change", change,
-                           drift.kind));
-      } else if (is_signal) {
-        refuse(change + "; run `leveretctl reload` to change arguments");
-      } else {
-        report_.add("change", change);
-        new_arguments_.insert({drift.vhost, drift.name});
+  void hold_routes_of_waiting_messages(const Policies& before) {
+    const PlannedState state(control_, plan_.objects, plan_.policies, before);
+    // SIGHUP removes the bindings that have just left the file.
+    std::map<std::string, BindingSet> settled;
+    if (consent_ == Consent::kPolicies) {
+      for (const auto& it : last_.definitions.bindings) settled[it.vhost].insert(to_binding(it));
+    }
+    for (const auto& [queue, backlog] : backlogs_) {
+      const PlannedState::Onward& onward = state.onward_from(queue, backlog);
+      const std::string reason = fmt::format("{} of queue '{}' may need it",
+                                             count_of_messages(backlog.messages), queue.second);
+      for (const exchange::Binding& binding : onward.removed) {
+        if (settled[queue.first].insert(binding).second) keep_binding(queue.first, binding, reason);
       }
+      for (const config::AlternateHold& hold : onward.removed_alternates)
+        keep_alternate(hold, reason);
     }
-    on_control([&](const Control& control) {
-      for (const std::string& text : predict_refusals(control, fresh_.definitions, policies_))
-        refuse(text);
-      for (const auto& [name, vhost] : control.vhosts.all()) {
-        for (const exchange::Binding& binding : vhost->file_bindings) {
-          if (!file_bindings_[name].contains(binding) && vhost->routes.contains(binding))
-            report_.add("remove", describe_definition(name, binding));
-        }
-      }
-      add_kept(control, "exchange", &config::Definitions::exchanges, &Vhost::exchanges);
-      add_kept(control, "queue", &config::Definitions::queues, &Vhost::queues);
-    });
-  }
-
-  void add_clients() {
-    const config::AccessTable access(after_, users_->table.get());
-    const std::vector<ConnectionState> connections = connection_states(node_);
-    std::map<const ConnectionState*, std::set<std::string>> consumed;
-    for (const ConsumerRow& row : consumer_rows(connections, queues_))
-      consumed[row.connection].insert(row.queue->name());
-    std::map<std::string, std::size_t> counts;
-    for (const ConnectionState& client : connections) {
-      const std::string loss = lost_access(access, client, consumed[&client]);
-      if (!loss.empty())
-        ++counts[fmt::format("client '{}' of user '{}' {}", client.label(), client.user, loss)];
-    }
-    for (const auto& [text, count] : counts)
-      report_.add("revoke", count == 1 ? text : fmt::format("{} ({} connections)", text, count));
-  }
-
-  void add_losses() {
-    for (const QueueRow& queue : queues_) {
-      const auto& depth = queue.state.depth;
-      if (depth.ready + depth.unacked + depth.dead + depth.waiting == 0 && !queue.state.stream)
-        continue;
-      std::optional<config::QueueSettings> then;
-      on_control([&](const Control& control) {
-        then = settings_after(control, {queue.vhost(), queue.name()});
-      });
-      if (then && *then != queue.listed.settings) add_loss(queue, *then);
-    }
+    plan_.policies.set_held_alternates(plan_.configuration.applied.alternates);
   }
 
  private:
-  using Name = std::pair<std::string, std::string>;  // vhost and name
-
-  void on_control(const std::function<void(const Control&)>& task) const {
-    call_on(node_.loops.control(), [&task](Loop& loop) { task(loop.part<Control>()); });
-  }
-
-  void add_kept(const Control& control, std::string_view kind, auto list, auto records) {
-    std::set<Name> named;
-    for (const auto& it : fresh_.definitions.*list) named.insert({it.vhost, it.name});
-    const auto old_file = node_.file_definitions.get();
-    for (const auto& it : (*old_file).*list) {
-      const Vhost* vhost = control.vhosts.find(it.vhost);
-      if (!named.contains({it.vhost, it.name}) && vhost != nullptr &&
-          (vhost->*records).contains(it.name))
-        report_.add("keep", describe_definition(kind, it.vhost, it.name) +
-                                " has left the file, and stays until it is deleted");
-    }
-  }
-
-  std::string lost_access(const config::AccessTable& access, const ConnectionState& client,
-                          const std::set<std::string>& consumed) const {
-    // Tokens and the auth service bring their own permissions.
-    const auto old = users_->table->find(client.user, client.vhost);
-    if (!old) return "";
-    const bool is_remote = client.kind == ConnectionKind::kClient && !client.peer.is_loopback;
-    if (access.find_user(client.user) == nullptr ||
-        (is_remote && has_word(fresh_.settings.loopback_users, client.user)))
-      return "is disconnected";
-    const auto rights = access.find(client.user, client.vhost);
-    if (!rights) return "loses access to vhost '" + client.vhost + "'";
-    const auto loses = [&](config::Access kind, const std::string& name) {
-      return old->allows(kind, name) && !rights->allows(kind, name);
+  void keep_alternate(const config::AlternateHold& hold, const std::string& reason) {
+    const auto is_same = [&hold](const config::AlternateHold& it) {
+      return it.vhost == hold.vhost && it.exchange == hold.exchange;
     };
-    for (const std::string& queue : consumed) {
-      if (loses(config::Access::kRead, queue)) return "can no longer consume from '" + queue + "'";
-    }
-    for (const ChannelState& channel : client.channels) {
-      for (const std::string& exchange : channel.exchanges) {
-        const std::string name = exchange.empty() ? "amq.default" : exchange;
-        if (loses(config::Access::kWrite, name)) return "can no longer publish to '" + name + "'";
-      }
-    }
-    return "";
+    auto& kept = plan_.configuration.applied.alternates;
+    if (std::ranges::any_of(kept, is_same) ||
+        (consent_ == Consent::kPolicies && std::ranges::none_of(last_.applied.alternates, is_same)))
+      return;
+    kept.push_back(hold);
+    plan_.held.push_back({"exchange", hold.vhost, hold.exchange,
+                          "removal of the alternate of " +
+                              describe_definition("exchange", hold.vhost, hold.exchange),
+                          reason});
   }
 
-  // Empty if the queue does not exist after the reload.
-  std::optional<config::QueueSettings> settings_after(const Control& control,
-                                                      const Name& queue) const {
-    Vhost* vhost = control.vhosts.find(queue.first);
-    const QueueRecord* record = vhost == nullptr ? nullptr : vhost->find_queue(queue.second);
-    if (vhost == nullptr || (record == nullptr && !file_queues_.contains(queue)))
-      return std::nullopt;
-    const config::QueueSettings declared =
-        record != nullptr && !file_queues_.contains(queue) ? *record->from_arguments
-        : record != nullptr && !new_arguments_.contains(queue)
-            ? with_pending_protection(*vhost, *record, *file_queues_.at(queue))
-            : settings_from_file(*vhost, record == nullptr ? QueueRecord() : *record,
-                                 *file_queues_.at(queue));
-    return policies_.in_force(*vhost, queue.second, declared).settings;
+  void keep_binding(const std::string& vhost, const exchange::Binding& it,
+                    const std::string& reason) {
+    using enum config::DestinationKind;
+    plan_.objects.bindings.push_back({vhost, it.source, it.destination,
+                                      it.to_exchange ? kExchange : kQueue, it.routing_key,
+                                      it.arguments});
+    plan_.held.push_back(
+        {"exchange", vhost, it.source, "removal of the " + describe_definition(vhost, it), reason});
   }
 
-  // True only if every dead letter, whatever its own routing key, reaches a queue without limits.
-  bool keeps_dead_letters(const Control& control, const std::string& vhost_name,
-                          const config::QueueSettings& then) {
-    const auto has_room = [&](const std::string& name) {
-      const auto target = settings_after(control, {vhost_name, name});
-      return target && !target->max_length && !target->max_length_bytes &&
-             !target->message_ttl_ms && !target->expires_ms && !target->deduplicates;
-    };
-    Vhost* vhost = control.vhosts.find(vhost_name);
-    if (vhost == nullptr || !then.dead_letter_exchange) return false;
-    const std::string& source = *then.dead_letter_exchange;
-    const auto& key = then.dead_letter_routing_key;
-    if (source.empty()) return key && has_room(*key);
-    std::string_view type;
-    for (const auto& it : fresh_.definitions.exchanges) {
-      if (it.vhost == vhost_name && it.name == source) type = it.type;
-    }
-    if (const auto* record = vhost->find_exchange(source))
-      type = exchange::exchange_type_name(record->spec.type);
-    const auto takes_all = [&](const exchange::Binding& it) {
-      if (it.source != source || it.to_exchange) return false;
-      return (type == "fanout" || (type == "topic" && it.routing_key == "#") ||
-              ((type == "topic" || type == "direct") && it.routing_key == key)) &&
-             has_room(it.destination);
-    };
-    return std::ranges::any_of(file_bindings_[vhost_name], takes_all) ||
-           std::ranges::any_of(vhost->routes.bindings_from(source), [&](const auto& it) {
-             return !vhost->file_bindings.contains(it) && takes_all(it);
-           });
-  }
-
-  void add_loss(const QueueRow& queue, const config::QueueSettings& then) {
-    const std::uint64_t ready = queue.state.depth.ready;
-    const std::uint64_t dead = queue.state.depth.dead;
-    const auto messages = [&queue](std::uint64_t count) {
-      return fmt::format("{} message{} of {}", count, count == 1 ? "" : "s",
-                         describe_definition("queue", queue.vhost(), queue.name()));
-    };
-    if (endangers_unacked(queue, then))
-      report_.add("warning", messages(queue.state.depth.unacked) +
-                                 ", now unacked, may exceed the new limit or TTL if requeued");
-    const std::uint64_t all = ready + dead + queue.state.depth.waiting;
-    if (all == 0 && !queue.state.stream) return;
-    if (LossPreview::expires_sooner(queue, then)) {
-      report_.lost += all;
-      return report_.add("drop", fmt::format("{}, which expires after {} ms without use",
-                                             messages(all), *then.expires_ms));
-    }
-    if (dead > 0 && queue.listed.settings.keeps_dead_letters() && !then.keeps_dead_letters()) {
-      report_.lost += dead;
-      report_.add("drop", messages(dead) + ", held for at-least-once dead-lettering");
-    }
-    // Messages that expire within moments of the reload are lost to it as well.
-    constexpr std::int64_t kSoonMs = 5000;
-    config::QueueSettings soon = then;
-    const auto ttl = queue.state.stream ? &config::QueueSettings::max_age_ms
-                                        : &config::QueueSettings::message_ttl_ms;
-    const bool lowers_ttl =
-        (then.*ttl).value_or(INT64_MAX) < (queue.listed.settings.*ttl).value_or(INT64_MAX);
-    if (lowers_ttl) *(soon.*ttl) -= kSoonMs;
-    std::uint64_t count = ready + queue.state.depth.waiting;
-    bool is_exact = false;
-    try {
-      count = preview_.lost_of(queue, soon);
-      is_exact = !preview_.is_upper_bound();
-    } catch (const std::runtime_error&) {
-      // A queue that cannot be read, such as on a full disk, must not prevent a reload.
-    }
-    if (lowers_ttl && count < ready)
-      report_.add("warning", fmt::format("{} will expire at an age of {} ms",
-                                         messages(ready - count), *(then.*ttl)));
-    if (count == 0) return;
-    std::string text = (is_exact ? "" : "up to ") + messages(count);
-    bool is_kept = false;
-    on_control([&](const Control& control) {
-      is_kept = keeps_dead_letters(control, queue.vhost(), then);
+  // Returns the exchanges that must keep their old bindings.
+  std::set<PlanName> hold_new_bindings(const std::set<std::string>& full_vhosts) {
+    std::set<PlanName> sources = frozen_;
+    std::erase_if(plan_.objects.bindings, [&](const config::BindingDefinition& it) {
+      const Vhost* vhost = control_.vhosts.find(it.vhost);
+      const exchange::Binding binding = to_binding(it);
+      if (vhost == nullptr || vhost->routes.contains(binding)) return false;
+      // Some of the new queues may fit into the vhost, so their bindings are tried.
+      if (!binding.to_exchange && full_vhosts.contains(it.vhost) &&
+          !vhost->queues.contains(it.destination))
+        sources.insert({it.vhost, it.source});
+      const bool leads_to_frozen =
+          binding.to_exchange && frozen_.contains({it.vhost, it.destination});
+      if (!leads_to_frozen && !frozen_.contains({it.vhost, it.source})) return false;
+      sources.insert({it.vhost, it.source});
+      plan_.held.push_back({"exchange", it.vhost, it.source, describe_definition(it.vhost, binding),
+                            "it depends on the change of exchange '" +
+                                (leads_to_frozen ? it.destination : it.source) + "'"});
+      return true;
     });
-    if (is_kept) return report_.add("dead-letter", text);
-    if (then.dead_letter_exchange)
-      text += ", unless its dead-letter exchange routes them to a queue with room";
-    report_.lost += count;
-    report_.add("drop", text);
+    // The bindings of queues that are not durable have no rows, so a start makes them again.
+    if (control_.turn.started() || control_.stores_non_durable) return sources;
+    for (const config::BindingDefinition& it : last_.definitions.bindings) {
+      if (sources.contains({it.vhost, it.source})) plan_.objects.bindings.push_back(it);
+    }
+    return sources;
   }
 
-  BrokerContext& node_;
-  const config::Configuration& fresh_;
-  ReloadReport& report_;
-  const config::Catalog before_ = *node_.registry.in_force();
-  const config::Catalog after_ = node_.registry.preview(fresh_);
-  const std::shared_ptr<const Users> users_ = node_.users.get();
-  const QueueRows queues_{node_, {}};
-  LossPreview preview_{node_};
-  Policies policies_;
-  std::map<Name, const config::QueueDefinition*> file_queues_;
-  std::map<std::string, BindingSet> file_bindings_;  // by vhost
-  std::set<Name> new_arguments_;
+  // Says how the change endangers the queue's messages. Empty: it does not.
+  std::string danger_of(const PlannedState& state, const PlanName& queue,
+                        const config::QueueSettings& old,
+                        const config::QueueSettings& fresh) const {
+    if (!config::is_tighter(old, fresh)) return "";
+    const bool loses_route = state.loses_dead_letter_route(queue.first, old, fresh);
+    if (loses_route && frozen_.contains({queue.first, fresh.dead_letter_exchange.value_or("")}))
+      return "its new dead-letter exchange cannot be applied";
+    if (arrivals_.contains(queue) && !state.keeps_dead_letters(queue.first, fresh)) {
+      Backlog all = arrivals_.at(queue);
+      if (backlogs_.contains(queue)) all.add(backlogs_.at(queue));
+      if (const std::string text = overflow_of(old, fresh, all); !text.empty())
+        return text + ", counting those that wait for a TTL or a delay";
+    }
+    if (!backlogs_.contains(queue)) return "";
+    const Backlog& backlog = backlogs_.at(queue);
+    const std::string messages = count_of_messages(backlog.messages);
+    const auto is_lowered = [&](const config::QueueLimit& it) { return it.of(fresh) < it.of(old); };
+    const auto shortens = [&](const config::QueueLimit& it) {
+      return it.describe_change(old, fresh) + " would shorten the life of " + messages;
+    };
+    if (loses_route && may_expire(fresh, backlog))
+      return messages + " would lose the dead-letter route";
+    if (old.keeps_dead_letters() && !fresh.keeps_dead_letters())
+      return messages + " would lose at-least-once dead-lettering";
+    if (is_lowered(config::kExpiresLimit) && backlog.consumers == 0)
+      return shortens(config::kExpiresLimit);
+    for (const config::QueueLimit& limit : {config::kAgeLimit, config::kKeyTtlLimit}) {
+      if (is_lowered(limit)) return shortens(limit);
+    }
+    if (state.keeps_dead_letters(queue.first, fresh)) return "";
+    // Consumers that keep up take each message long before it would expire.
+    constexpr std::int64_t kTtlMargin = 10;
+    if (is_lowered(config::kMessageTtlLimit) &&
+        backlog.lag_ms >= *fresh.message_ttl_ms / kTtlMargin)
+      return shortens(config::kMessageTtlLimit);
+    return overflow_of(old, fresh, backlog);
+  }
+
+  void review_queue(const PlannedState& state, const Policies& before, const PlanName& queue) {
+    Vhost* vhost = control_.vhosts.find(queue.first);
+    const QueueRecord* record = vhost == nullptr ? nullptr : vhost->find_queue(queue.second);
+    if (record == nullptr) return;
+    const auto under = [&](const Policies& policies) {
+      return policies.in_force(*vhost, queue.second, *record->from_arguments).settings;
+    };
+    const auto earlier = before.holds().find(queue);
+    const bool is_held = earlier != before.holds().end();
+    const config::QueueSettings fresh = *state.settings_of(queue);
+    const config::QueueSettings with_old_arguments = under(plan_.policies);
+    const config::QueueSettings old =
+        consent_ == Consent::kPolicies && !is_held ? with_old_arguments : under(before);
+    std::string reason = danger_of(state, queue, old, fresh);
+    const bool waits = (is_held ? earlier->second.waits_for_reload : last_.applied.version == 0) &&
+                       config::is_tighter(with_old_arguments, fresh);
+    if (reason.empty() && !waits) return;
+    auto hold = config::QueueHold::between(
+        with_old_arguments, config::loosened(reason.empty() ? with_old_arguments : old, fresh));
+    std::tie(hold.vhost, hold.name) = queue;
+    hold.waits_for_reload = waits;
+    plan_.configuration.applied.holds.push_back(std::move(hold));
+    if (waits)
+      reason = describe_table_change(record->arguments, state.declared(queue)->arguments) +
+               " was not in effect before the upgrade, and only a reload applies it";
+    plan_.held.push_back({"queue", queue.first, queue.second,
+                          describe_definition("queue", queue.first, queue.second), reason});
+  }
+
+  const Control& control_;
+  const config::Configuration& last_;
+  const Backlogs& backlogs_;
+  const Consent consent_;
+  FilePlan& plan_;
+  Backlogs arrivals_;          // see PlannedState::expected_arrivals()
+  std::set<PlanName> frozen_;  // exchanges whose bindings stay as they are
 };
+
+// A client and the file may give the same value different types, which would make two bindings.
+void match_existing_bindings(const Control& control, config::Definitions* file) {
+  for (config::BindingDefinition& wanted : file->bindings) {
+    const Vhost* vhost = wanted.arguments.empty() ? nullptr : control.vhosts.find(wanted.vhost);
+    if (vhost == nullptr) continue;
+    const exchange::Binding binding = to_binding(wanted);
+    if (vhost->routes.contains(binding) || !vhost->routes.has_ambiguous_types(binding)) continue;
+    for (const exchange::Binding& like : vhost->routes.bindings_like(binding)) {
+      if (describe_table_change(like.arguments, wanted.arguments).empty() ||
+          table_as_json(like.arguments) == table_as_json(wanted.arguments))
+        wanted.arguments = like.arguments;
+    }
+  }
+}
+
+void set_applied_version(const config::AppliedState& last, std::int64_t now_ms,
+                         config::Configuration* fresh) {
+  fresh->applied.holds.clear();
+  fresh->applied.alternates.clear();
+  if (fresh->is_outdated) return;
+  const bool is_new = last.version == 0 || last.file.digest != fresh->as_read.digest;
+  fresh->applied.version = last.version + (is_new ? 1 : 0);
+  fresh->applied.file = {fresh->as_read.digest, is_new ? now_ms : last.file.time_ms};
+}
 
 }  // namespace
 
-void plan_definitions(BrokerContext& node, const config::Configuration& fresh, bool is_signal,
-                      ReloadReport* report) {
-  DefinitionPlan plan(node, fresh, *report);
-  plan.add_catalog();
-  plan.add_objects(is_signal);
-  plan.add_clients();
-  plan.add_losses();
+FilePlan plan_file(const Control& control, const config::Configuration& last,
+                   const config::Catalog& made, config::Configuration fresh,
+                   const Backlogs& backlogs, Consent consent) {
+  match_existing_bindings(control, &fresh.definitions);
+  set_applied_version(last.applied, control.loop.clock().wall_ms(), &fresh);
+  const config::Catalog last_file = config::catalog_of(last.definitions);
+  const config::Catalog file = config::catalog_of(fresh.definitions);
+  FilePlan plan;
+  plan.made = config::left_by_file(last_file, file, made);
+  plan.in_force = config::merged(file, plan.made);
+  // A vhost stays when it leaves the file.
+  for (const auto& [name, vhost] : control.vhosts.all()) {
+    if (!plan.in_force.vhosts.contains({name})) plan.in_force.vhosts.put(vhost->definition);
+  }
+  plan.in_force.drop_orphans();
+  plan.policies = Policies(plan.in_force, fresh.settings);
+  plan.objects = fresh.definitions;
+  plan.configuration = std::move(fresh);
+
+  Planner planner(control, last, backlogs, consent, plan);
+  planner.hold_conflicts();
+  if (consent == Consent::kAll) return plan;
+  Policies before(config::merged(last_file, made), last.settings);
+  before.set_holds(last.applied.holds);
+  before.set_held_alternates(last.applied.alternates);
+  planner.hold_queues(before);
+  // Without a file, no binding is removed.
+  if (!plan.configuration.is_empty || plan.configuration.forgets_last)
+    planner.hold_routes_of_waiting_messages(before);
+  return plan;
+}
+
+void suspend_stored_limits(Control& control, const config::StoredDefinitions& stored,
+                           const config::Configuration& last, const config::Configuration& fresh) {
+  std::vector<config::QueueHold> holds;
+  const auto suspend = [&holds](const auto& queue) {
+    holds.push_back(config::QueueHold::without_limits());
+    holds.back().vhost = queue.vhost;
+    holds.back().name = queue.name;
+  };
+  std::ranges::for_each(last.applied.holds, suspend);
+  std::map<PlanName, std::string_view> arguments;
+  for (const auto& it : fresh.definitions.queues) arguments[{it.vhost, it.name}] = it.arguments;
+  for (const config::StoredQueue& queue : stored.queues) {
+    const auto at = arguments.find({queue.definition.vhost, queue.definition.name});
+    if (at != arguments.end() && at->second != queue.definition.arguments)
+      suspend(queue.definition);
+  }
+  control.policies.set_holds(holds);
 }
 
 }  // namespace leveret::server

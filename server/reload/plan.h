@@ -1,13 +1,39 @@
 #pragma once
 
-#include "server/management/statistics/broker_context.h"
+#include <cstdint>
+#include <vector>
+
+#include "server/core/control/file_drift.h"
+#include "server/reload/backlogs.h"
 
 namespace leveret::server {
 
-// Adds to *report what `fresh` would do to the broker's definitions, clients and messages, and
-// fails the report for a definition that cannot be applied. With `is_signal`, such definitions and
-// changed arguments are listed as skipped instead. Changes nothing. For a thread that may block.
-void plan_definitions(BrokerContext& node, const config::Configuration& fresh, bool is_signal,
-                      ReloadReport* report);
+// Which changes may drop messages. The others are held back if they would.
+enum class Consent : std::uint8_t {
+  kNone,      // a start, a new leader, and the watch
+  kPolicies,  // SIGHUP: policies and bindings, unless they are held back already
+  kAll,       // --allow-loss, and the reload command, which refuses losses as a whole
+};
+
+// How the broker gets from its last configuration to a new one. Every way in makes this plan, and
+// Broker::follow() applies it.
+struct FilePlan {
+  config::Configuration configuration;  // with its version and the holds of queues
+  config::Definitions objects;          // its definitions, without the changes that are held back
+  config::Catalog made;                 // what stays of the definitions made at run time
+  config::Catalog in_force;
+  Policies policies;
+  std::vector<HeldChange> held;
+};
+
+// Changes nothing. For the control loop, which need not be running.
+FilePlan plan_file(const Control& control, const config::Configuration& last,
+                   const config::Catalog& made, config::Configuration fresh,
+                   const Backlogs& backlogs, Consent consent);
+
+// At a start, before the stored queues are loaded: takes the limits from those whose stored
+// arguments may not be in effect, until the plan is applied.
+void suspend_stored_limits(Control& control, const config::StoredDefinitions& stored,
+                           const config::Configuration& last, const config::Configuration& fresh);
 
 }  // namespace leveret::server

@@ -5,10 +5,12 @@
 #include <utility>
 
 #include "config/carry_over.h"
+#include "config/metadata/remembered_row.h"
 #include "config/restart_only.h"
 #include "protocol/base/words.h"
 #include "server/core/control/file_drift.h"
-#include "server/reload/plan.h"
+#include "server/reload/plan_report.h"
+#include "server/reload/setting_changes.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/logging.h"
 #include "server/sockets.h"
@@ -16,28 +18,19 @@
 namespace leveret::server {
 namespace {
 
-std::string digest_of_sections(const config::Configuration& configuration,
-                               std::initializer_list<const char*> keys) {
+// Nodes of earlier releases compare this text with theirs.
+std::string digest_of_definitions(const config::Configuration& configuration) {
   std::string text;
-  for (const char* key : keys) {
+  for (const char* key : {"queues", "policies", "operator_policies", "mqtt", "vhosts", "users",
+                          "permissions", "topic_permissions", "exchanges", "bindings", "shovels",
+                          "federation_upstreams", "federation_upstream_sets"}) {
     const auto at = configuration.digests.find(key);
     text += fmt::format("{:x}.", at == configuration.digests.end() ? 0 : at->second);
   }
   return text;
 }
 
-std::string digest_of_lossy_sections(const config::Configuration& configuration) {
-  return digest_of_sections(configuration, {"queues", "policies", "operator_policies", "mqtt"});
-}
-
-// It begins with digest_of_lossy_sections().
-std::string digest_of_definitions(const config::Configuration& configuration) {
-  return digest_of_lossy_sections(configuration) +
-         digest_of_sections(configuration, {"vhosts", "users", "permissions", "topic_permissions",
-                                            "exchanges", "bindings", "shovels",
-                                            "federation_upstreams", "federation_upstream_sets"});
-}
-
+constexpr const char* kPartlyApplied = "some changes are held back";
 // Loading errors and warnings may quote a secret file or a variable.
 constexpr const char* kHiddenLoadError =
     "the configuration cannot be loaded; run `leveretctl reload --dry-run` on that node to see why";
@@ -56,7 +49,7 @@ void log_applied_plan(const ReloadReport& report) {
     } else if (action == "restart") {
       spdlog::warn("{} has changed in {}, which takes effect with the next start", text,
                    report.file);
-    } else if (has_word(std::array{"drop", "dead-letter", "skip", "keep", "warning"}, action)) {
+    } else if (has_word(std::array{"drop", "dead-letter", "keep", "warning"}, action)) {
       spdlog::warn("reload: {}: {}", action, text);
     }
   }
@@ -78,19 +71,17 @@ void call_and_rethrow(Loop& loop, const std::function<void()>& task) {
 }
 
 // Returns when the changes are stored and every event loop has them. Throws std::runtime_error.
-void install_in_broker(Broker& broker, const config::Configuration& fresh,
-                       const Credentials& credentials, bool is_signal) {
+void install_in_broker(Broker& broker, const FilePlan& plan, const Credentials& credentials,
+                       bool is_atomic) {
   Registry& registry = broker.context().registry;
-  const auto before = registry.in_force();
   const auto failure = await_reply<std::string>(
       broker.loops().control(), [&](Loop& loop, const Reply<std::string>& reply) {
         Control& control = loop.part<Control>();
-        if (!is_signal) change_queue_arguments(control, fresh.definitions);
-        broker.follow(fresh, credentials);
+        broker.follow(plan, credentials);
         // A client may have declared or deleted something since the plan was made.
         std::vector<Drift> left;
         for (std::size_t position = 0;
-             !is_signal && find_some_drift(control, fresh.definitions, &position, &left);) {
+             is_atomic && find_some_drift(control, plan.objects, &position, &left);) {
         }
         const std::string problem =
             left.empty() ? "" : left.front().object + " was refused; see the log";
@@ -104,9 +95,15 @@ void install_in_broker(Broker& broker, const config::Configuration& fresh,
       });
   registry.finish_policies();
   if (!failure.empty()) throw std::runtime_error(failure);
-  if (fresh.from_rabbitmq_conf)
-    registry.change(
-        [&](config::Catalog& it) { fresh.vhost_defaults.add_to_new_vhosts(*before, &it); });
+}
+
+void require_consent(const ReloadRequest& request, ReloadReport* report) {
+  if (report->is_refused() || request.allows_loss || report->lost == 0) return;
+  const bool is_dry_run = request.mode == ReloadRequest::Mode::kDryRun;
+  report->add(is_dry_run ? "warning" : "error",
+              "the reload would drop " + count_of_messages(report->lost) +
+                  "; `leveretctl reload --allow-loss` accepts that");
+  if (!is_dry_run) report->result = "would_lose";
 }
 
 }  // namespace
@@ -117,12 +114,13 @@ Reloader::Reloader(ConfigurationSource source, config::Configuration running, Pr
       process_(std::move(process)),
       running_(std::move(running)),
       broker_(broker) {
-  if (!source_.is_watched) return;
-  if (source_.file.empty()) {
+  file_.set(running_);
+  if (source_.is_watched && source_.file.empty()) {
     spdlog::warn("--watch-config has no effect without a configuration file");
-    return;
+  } else if (source_.is_watched) {
+    watch_.emplace(source_.file).follow(running_.inputs);
   }
-  watch_.emplace(source_.file).follow(running_.inputs);
+  const Lock lock(mutex_);
   poll_later();
 }
 
@@ -131,12 +129,19 @@ void Reloader::start_broker(const std::function<Broker&()>& start) {
   broker_ = &start();
   // The start may have completed the configuration from the stored one.
   running_ = broker_->configuration();
+  poll_later();
 }
 
 void Reloader::stop() {
   worker_.stop();
   const Lock lock(mutex_);
   is_stopped_ = true;
+}
+
+ReloadStatus Reloader::status() const {
+  ReloadStatus now = *status_.get();
+  if (!source_.is_watched && now.failure.empty()) now.edited_file = find_edited_file(*file_.get());
+  return now;
 }
 
 std::string Reloader::digest() const {
@@ -160,10 +165,10 @@ ReloadReport Reloader::reload_here(const ReloadRequest& request) {
     reopen_log();
   const Lock lock(mutex_);
   if (!is_stopped_ && !source_.file.empty())
-    return run(request, read(request.text), /*logs_refusal=*/true);
+    return run(request, read(request), /*logs_refusal=*/true);
   // Without a file, only the list of enabled plugins can have changed.
   if (!is_stopped_ && !request.text) {
-    const Candidate fresh = read(std::nullopt);
+    const Candidate fresh = read(request);
     if (fresh.credentials &&
         fresh.configuration.settings.other_listeners != running_.settings.other_listeners)
       return run(request, fresh, /*logs_refusal=*/true);
@@ -174,44 +179,69 @@ ReloadReport Reloader::reload_here(const ReloadRequest& request) {
   return report;
 }
 
-Reloader::Candidate Reloader::read(const std::optional<std::string>& text) const {
+Reloader::Candidate Reloader::read(const ReloadRequest& request) const {
   Candidate fresh;
   config::InputFiles inputs;
-  if (text) inputs[config::text_input_key(source_.file)] = *text;
+  if (request.text)
+    inputs[input_replaced_by(request.text_name, source_.file, running_.inputs)] = *request.text;
   try {
+    const std::int64_t now_ms = process_.loop.clock().wall_ms();
     {
       const config::InputRecorder recorder(&inputs);
-      fresh.configuration = source_.file.empty() ? config::load_yaml("", "built-in configuration")
-                                                 : config::load_yaml_file(source_.file);
+      fresh.file = source_.file.empty() ? config::load_yaml("", "built-in configuration")
+                                        : config::load_yaml_file(source_.file);
+      source_.overrides(&fresh.file);
     }
-    source_.overrides(&fresh.configuration);
-    config::carry_over_at_reload(running_, &fresh.configuration);
-    fresh.credentials.emplace(fresh.configuration.settings, process_.loop.clock());
+    fresh.file.as_read = config::identity_of(fresh.file, now_ms);
+    fresh.file.forgets_last = fresh.file.allows_loss = false;
+    // Neither a new secret or comment, nor the signal of logrotate, makes a file newer than the
+    // cluster's configuration. A signal to all nodes does.
+    const bool is_watch = request.mode == ReloadRequest::Mode::kWatch;
+    const bool is_same = (is_watch || request.mode == ReloadRequest::Mode::kSignal) &&
+                         fresh.file.as_read.digest == running_.as_read.digest;
+    if (is_same && is_watch) fresh.file.as_read = running_.as_read;
+    complete(is_same && running_.is_outdated, &fresh);
   } catch (const std::exception& error) {
     fresh.error = error.what();
   }
-  fresh.configuration.inputs = std::move(inputs);
+  fresh.file.inputs = fresh.configuration.inputs = std::move(inputs);
   return fresh;
+}
+
+void Reloader::complete(bool keeps_applied, Candidate* fresh) const {
+  fresh->configuration = fresh->file;
+  if (keeps_applied) {
+    config::keep_cluster_configuration(running_, &fresh->configuration);
+  } else if (!fresh->file.forgets_last) {
+    config::carry_over_at_reload(running_, &fresh->configuration);
+  }
+  fresh->credentials.emplace(fresh->configuration.settings, process_.loop.clock());
 }
 
 ReloadReport Reloader::run(const ReloadRequest& request, const Candidate& fresh,
                            bool logs_refusal) {
   using enum ReloadRequest::Mode;
-  const bool is_signal = request.mode == kSignal;
   const config::Configuration& configuration = fresh.configuration;
   ReloadReport report{node_name(source_.started_with), source_.file};
   report.digest = digest_of_definitions(configuration);
   try {
     if (!fresh.credentials) throw std::runtime_error(kHiddenLoadError);
-    if (!request.is_for_other_node) plan_settings(configuration, is_signal, &report);
-    if (broker_ != nullptr) plan_definitions(broker_->context(), configuration, is_signal, &report);
-    if (!report.is_refused() && !request.allows_loss)
-      require_consent(request, configuration, &report);
-    if (!report.is_refused() && (is_signal || request.mode == kApply))
-      apply(fresh, is_signal, &report);
+    if (broker_ == nullptr) {
+      plan_and_apply(request, fresh, &report);
+    } else {
+      Registry& registry = broker_->context().registry;
+      const auto before = registry.in_force();
+      registry.without_changes(
+          [&]() LV_REQUIRES(mutex_) { plan_and_apply(request, fresh, &report); });
+      if (report.result == "applied" && configuration.from_rabbitmq_conf)
+        registry.change([&](config::Catalog& it) {
+          configuration.vhost_defaults.add_to_new_vhosts(*before, &it);
+        });
+    }
   } catch (const std::exception& error) {
     report.fail(error.what());
   }
+  poll_later();
   const bool counts = request.mode != kDryRun && report.result != "planned";
   if (counts) note_result(report);
   if (report.result == "applied") {
@@ -227,69 +257,64 @@ ReloadReport Reloader::run(const ReloadRequest& request, const Candidate& fresh,
   return report;
 }
 
-void Reloader::plan_settings(const config::Configuration& fresh, bool is_signal,
-                             ReloadReport* report) {
-  // The plan lists these sections object by object, if this process has a broker.
-  constexpr std::array kDetailed{"listeners",
-                                 "vhosts",
-                                 "users",
-                                 "permissions",
-                                 "topic_permissions",
-                                 "policies",
-                                 "operator_policies",
-                                 "exchanges",
-                                 "queues",
-                                 "bindings",
-                                 "shovels",
-                                 "federation_upstreams",
-                                 "federation_upstream_sets"};
-  const auto restart_keys = config::changed_for_restart(source_.started_with, fresh.settings);
-  for (const std::string& key : restart_keys) report->add("restart", key);
-  auto sections = fresh.section_digests;
-  for (const auto& [key, digest] : running_.section_digests) sections[key] ^= digest;
-  for (const auto& [key, difference] : sections) {
-    if (difference == 0 || has_word(restart_keys, key)) continue;
-    if (!has_word(kDetailed, key)) {
-      report->add("change", "setting '" + key + "'");
-    } else if (broker_ == nullptr && key != "listeners") {
-      report->add("change", "section '" + key + "'");
+void Reloader::plan_and_apply(const ReloadRequest& request, const Candidate& fresh,
+                              ReloadReport* report) {
+  using enum ReloadRequest::Mode;
+  const bool is_atomic = request.mode != kSignal && request.mode != kWatch;
+  if (!request.is_for_other_node) {
+    report_setting_changes(source_.started_with, running_, fresh.configuration,
+                           /*lists_sections=*/broker_ == nullptr, report);
+    if (is_atomic)
+      call_on(process_.loop,
+              [&](Loop&) { process_.sockets.plan(fresh.configuration.settings, report); });
+  }
+  const Consent consent = request.mode == kSignal            ? Consent::kPolicies
+                          : is_atomic || request.allows_loss ? Consent::kAll
+                                                             : Consent::kNone;
+  std::optional<QueueRows> queues;
+  if (broker_ != nullptr) queues.emplace(broker_->context(), Selection());
+  const FilePlan plan = make_plan(fresh.configuration, queues ? &*queues : nullptr, consent);
+  if (queues) report_plan(broker_->context(), plan, *queues, report);
+  for (const HeldChange& held : plan.held) {
+    if (is_atomic && held.is_conflict) {
+      report->fail(held.text());
+    } else {
+      report->add("skip", held.text());
     }
   }
-  if (!is_signal)
-    call_on(process_.loop, [&](Loop&) { process_.sockets.plan(fresh.settings, report); });
+  if (is_atomic) require_consent(request, report);
+  if (!report->is_refused() && request.mode != kDryRun && request.mode != kCheck)
+    apply(fresh, plan, is_atomic, report);
+  if (request.mode == kWatch && !plan.held.empty()) report->add("error", kPartlyApplied);
 }
 
-void Reloader::require_consent(const ReloadRequest& request, const config::Configuration& fresh,
-                               ReloadReport* report) {
-  const bool is_dry_run = request.mode == ReloadRequest::Mode::kDryRun;
-  const std::string lossy = digest_of_lossy_sections(fresh);
-  std::string reason;
-  if (report->lost > 0) {
-    reason = fmt::format("the reload would drop {} message{}", report->lost,
-                         report->lost == 1 ? "" : "s");
-  } else if (broker_ == nullptr && process_.leader_digest && !request.text &&
-             lossy != digest_of_lossy_sections(running_) &&
-             !(request.leader_digest.empty() ? process_.leader_digest() : request.leader_digest)
-                  .starts_with(lossy)) {
-    // A follower cannot count messages, and applies its file without a plan when it is elected.
-    reason =
-        "no leader has accepted the same queues and policies, so they might drop messages when "
-        "this node takes over";
+FilePlan Reloader::make_plan(const config::Configuration& fresh, const QueueRows* queues,
+                             Consent consent) const {
+  FilePlan plan;
+  if (broker_ == nullptr) {
+    plan.configuration = fresh;
+    return plan;
   }
-  if (reason.empty()) return;
-  report->add(is_dry_run ? "warning" : "error",
-              reason + "; `leveretctl reload --allow-loss` accepts that");
-  if (!is_dry_run) report->result = "would_lose";
+  const Backlogs backlogs = backlogs_of(*queues);
+  const auto made = broker_->context().registry.made();
+  const config::Configuration* last = &running_;
+  call_on(broker_->loops().control(), [&](Loop& loop) {
+    plan = plan_file(loop.part<Control>(), *last, *made, fresh, backlogs, consent);
+  });
+  return plan;
 }
 
-void Reloader::apply(const Candidate& fresh, bool is_signal, ReloadReport* report) {
-  Candidate old{running_, std::nullopt, ""};
+void Reloader::apply(const Candidate& fresh, const FilePlan& plan, bool is_atomic,
+                     ReloadReport* report) {
+  Candidate old{*file_.get(), running_, std::nullopt, ""};
+  const config::Catalog made =
+      broker_ != nullptr ? *broker_->context().registry.made() : config::Catalog();
   call_and_rethrow(process_.loop, [&] {
     old.credentials = process_.credentials;
     try {
       process_.sockets.follow(fresh.configuration.settings);
     } catch (const std::runtime_error& error) {
-      if (!is_signal) throw;
+      if (is_atomic) throw;
       report->add("error", std::string("the listeners stay as they were: ") + error.what());
     }
     // In the same task, so that a new TLS listener never accepts a client without its certificate.
@@ -297,29 +322,30 @@ void Reloader::apply(const Candidate& fresh, bool is_signal, ReloadReport* repor
     process_.sockets.start();
   });
   try {
-    install(fresh, is_signal);
+    install(fresh, plan, is_atomic);
   } catch (const std::runtime_error& error) {
     report->add("error", error.what());
-    if (!is_signal) {
+    if (is_atomic) {
       report->result = "failed";
-      return restore(old);
+      return restore(old, made);
     }
   }
   report->result = "applied";
 }
 
-void Reloader::install(const Candidate& fresh, bool is_signal) {
-  running_ = fresh.configuration;
+void Reloader::install(const Candidate& fresh, const FilePlan& plan, bool is_atomic) {
+  running_ = plan.configuration;
+  file_.set(fresh.file);
   set_log_levels(running_.settings.log);
   if (watch_) watch_->follow(running_.inputs);
   call_on(process_.loop, [&, broker = broker_](Loop&) {
-    if (process_.accept) process_.accept(fresh.configuration);
+    if (process_.accept) process_.accept(fresh.file);
     if (broker != nullptr) broker->context().open_ports.set(process_.sockets.ports());
   });
-  if (broker_ != nullptr) install_in_broker(*broker_, running_, *fresh.credentials, is_signal);
+  if (broker_ != nullptr) install_in_broker(*broker_, plan, *fresh.credentials, is_atomic);
 }
 
-void Reloader::restore(const Candidate& old) {
+void Reloader::restore(const Candidate& old, const config::Catalog& made) {
   call_on(process_.loop, [&](Loop&) {
     process_.credentials.replace_with(*old.credentials);
     try {
@@ -329,45 +355,93 @@ void Reloader::restore(const Candidate& old) {
       spdlog::error("the previous listeners cannot be restored: {}", error.what());
     }
   });
-  // As for a signal, because nobody has counted what the old file's arguments would drop.
-  install(old, /*is_signal=*/true);
+  std::optional<QueueRows> queues;
+  if (broker_ != nullptr) queues.emplace(broker_->context(), Selection());
+  // The queues that were held back must stay so.
+  running_ = old.configuration;
+  FilePlan plan = make_plan(old.configuration, queues ? &*queues : nullptr, Consent::kNone);
+  plan.made = made;
+  install(old, plan, /*is_atomic=*/false);
 }
 
 void Reloader::note_result(const ReloadReport& report) {
-  ReloadStatus now{first_reload_error(report), status().restart_keys};
-  if (report.result == "applied")
+  ReloadStatus now{first_reload_error(report), status_.get()->restart_keys};
+  now.applied_at_ms = status_.get()->applied_at_ms;
+  if (report.result == "applied") {
     now.restart_keys = config::changed_for_restart(source_.started_with, running_.settings);
+    now.applied_at_ms = process_.loop.clock().wall_ms();
+  }
   status_.set(std::move(now));
 }
 
 void Reloader::poll_later() {
   constexpr MonotonicMs kPollMs = 1000;
-  const auto poll = [this] {
-    try {
-      poll_files();
-    } catch (const std::exception& error) {
-      spdlog::warn("the configuration files cannot be watched: {}", error.what());
-    }
-    poll_later();
-  };
-  process_.loop.post([this, poll](Loop& loop) {
-    loop.call_at(loop.now() + kPollMs, [this, poll](Loop&) { worker_.post(poll); });
+  const bool holds_changes = broker_ != nullptr && !broker_->context().held_changes.get()->empty();
+  if ((!watch_ && !running_.is_outdated && !holds_changes) || std::exchange(is_poll_due_, true))
+    return;
+  process_.loop.post([this](Loop& loop) {
+    loop.call_at(loop.now() + kPollMs, [this](Loop&) { worker_.post([this] { poll(); }); });
+  });
+}
+
+void Reloader::poll() {
+  const Lock lock(mutex_);
+  is_poll_due_ = false;
+  if (is_stopped_ || (broker_ != nullptr && broker_->loops().stopping())) return;
+  try {
+    if (watch_) poll_files();
+    if (running_.is_outdated) adopt_file_of_all_nodes();
+    if (broker_ != nullptr) retry_held_changes();
+  } catch (const std::exception& error) {
+    spdlog::warn("the configuration cannot be checked for changes: {}", error.what());
+  }
+  poll_later();
+}
+
+void Reloader::adopt_file_of_all_nodes() {
+  if (!process_.all_have_read_file(running_.applied.file.time_ms)) return;
+  Candidate fresh;
+  fresh.file = *file_.get();
+  complete(/*keeps_applied=*/false, &fresh);
+  spdlog::info("all nodes have read the same new configuration, so it is applied");
+  run({.mode = ReloadRequest::Mode::kWatch, .allows_loss = fresh.file.allows_loss}, fresh,
+      /*logs_refusal=*/true);
+}
+
+void Reloader::retry_held_changes() {
+  // With very many queues, planning takes at most this part of the time.
+  constexpr MonotonicMs kPauseFactor = 50;
+  BrokerContext& node = broker_->context();
+  const auto held = node.held_changes.get();
+  const MonotonicMs begin = node.clock().now_ms();
+  if (held->empty() || begin < retry_at_) return;
+  node.registry.without_changes([&]() LV_REQUIRES(mutex_) {
+    const QueueRows queues(node, {});
+    const FilePlan plan = make_plan(running_, &queues, Consent::kNone);
+    retry_at_ = begin + kPauseFactor * (node.clock().now_ms() - begin);
+    if (std::ranges::equal(*held, plan.held, {}, &HeldChange::object, &HeldChange::object))
+      return node.held_changes.set(plan.held);
+    Candidate same{*file_.get(), running_, std::nullopt, ""};
+    call_on(process_.loop, [&](Loop&) { same.credentials = process_.credentials; });
+    install(same, plan, /*is_atomic=*/false);
+    if (plan.held.empty() && status_.get()->failure == kPartlyApplied) note_result({});
   });
 }
 
 void Reloader::poll_files() {
-  // A refusal can end while the files stay the same: a queue drains, or the leader catches up.
+  // A refusal can end while the files stay the same: a port becomes free, or a certificate appears.
   constexpr int kPollsBetweenRetries = 10;
-  const Lock lock(mutex_);
   const int quiet_polls = watch_->poll();
-  const bool has_failed = !status().failure.empty();
+  const std::string failure = status_.get()->failure;
+  const bool has_failed = !failure.empty() && failure != kPartlyApplied;
   if (quiet_polls != 1 && !(has_failed && quiet_polls % kPollsBetweenRetries == 1)) return;
-  const Candidate fresh = read(std::nullopt);
+  const ReloadRequest request{.mode = ReloadRequest::Mode::kWatch};
+  const Candidate fresh = read(request);
   // Files that are new to the watch must be quiet for a while, too.
   watch_->follow(fresh.configuration.inputs);
   if (watch_->has_changed_since_poll()) return;
   if (!has_failed && fresh.configuration.inputs == running_.inputs) return;
-  run({.mode = ReloadRequest::Mode::kApply}, fresh, /*logs_refusal=*/quiet_polls == 1);
+  run(request, fresh, /*logs_refusal=*/quiet_polls == 1);
 }
 
 }  // namespace leveret::server

@@ -8,13 +8,15 @@
 
 #include "server/broker.h"
 #include "server/reload/file_watch.h"
+#include "server/reload/plan.h"
 #include "server/runtime/loop/workers.h"
 
 namespace leveret::server {
 
 // Reloads the configuration of one process, for the command, SIGHUP and --watch-config. It reads
 // the file, makes a plan, decides, and applies the file first to the listeners and then to the
-// broker. One reload runs at a time, and never on an event loop.
+// broker. One reload runs at a time, and never on an event loop. It also applies the changes that
+// were held back, as soon as it can.
 class Reloader final : public Reloads {
  public:
   // The references must stay valid until stop() has returned.
@@ -24,7 +26,7 @@ class Reloader final : public Reloads {
     Credentials& credentials;
     // The rest is for a node of a cluster. accept() runs on `loop`.
     std::function<void(const config::Configuration&)> accept = {};
-    std::function<std::string()> leader_digest = {};
+    std::function<bool(std::int64_t)> all_have_read_file = {};  // see Replication
   };
 
   // `broker` is null in a process that has none yet.
@@ -43,31 +45,42 @@ class Reloader final : public Reloads {
   std::vector<ReloadReport> reload(const ReloadRequest& request) override {
     return {reload_here(request)};
   }
-  ReloadStatus status() const override { return *status_.get(); }
+  ReloadStatus status() const override;
+  // Of the file that this process has last accepted. Does not block.
+  config::FileIdentity file_identity() const { return file_.get()->as_read; }
   // ReloadReport::digest of the configuration in effect.
   std::string digest() const;
 
  private:
-  // The result of reading the files: an error, or the other two.
+  // The result of reading the files: an error, or the others.
   struct Candidate {
-    config::Configuration configuration;
+    config::Configuration file;           // as it was read
+    config::Configuration configuration;  // with what is carried over
     std::optional<Credentials> credentials;
     std::string error;
   };
 
-  Candidate read(const std::optional<std::string>& text) const LV_REQUIRES(mutex_);
+  Candidate read(const ReloadRequest& request) const LV_REQUIRES(mutex_);
+  // Sets the other members from fresh->file.
+  void complete(bool keeps_applied, Candidate* fresh) const LV_REQUIRES(mutex_);
   ReloadReport run(const ReloadRequest& request, const Candidate& fresh, bool logs_refusal)
       LV_REQUIRES(mutex_);
-  void plan_settings(const config::Configuration& fresh, bool is_signal, ReloadReport* report)
+  void plan_and_apply(const ReloadRequest& request, const Candidate& fresh, ReloadReport* report)
       LV_REQUIRES(mutex_);
-  void require_consent(const ReloadRequest& request, const config::Configuration& fresh,
-                       ReloadReport* report) LV_REQUIRES(mutex_);
-  void apply(const Candidate& fresh, bool is_signal, ReloadReport* report) LV_REQUIRES(mutex_);
-  void install(const Candidate& fresh, bool is_signal) LV_REQUIRES(mutex_);
-  void restore(const Candidate& old) LV_REQUIRES(mutex_);
+  // `queues`: null in a process without a broker.
+  FilePlan make_plan(const config::Configuration& fresh, const QueueRows* queues,
+                     Consent consent) const LV_REQUIRES(mutex_);
+  void apply(const Candidate& fresh, const FilePlan& plan, bool is_atomic, ReloadReport* report)
+      LV_REQUIRES(mutex_);
+  void install(const Candidate& fresh, const FilePlan& plan, bool is_atomic) LV_REQUIRES(mutex_);
+  void restore(const Candidate& old, const config::Catalog& made) LV_REQUIRES(mutex_);
   void note_result(const ReloadReport& report) LV_REQUIRES(mutex_);
-  void poll_later();
-  void poll_files();
+  // Calls poll() in a second, unless there is nothing to watch or to retry.
+  void poll_later() LV_REQUIRES(mutex_);
+  void poll();
+  void poll_files() LV_REQUIRES(mutex_);
+  void retry_held_changes() LV_REQUIRES(mutex_);
+  void adopt_file_of_all_nodes() LV_REQUIRES(mutex_);
 
   const ConfigurationSource source_;
   const Process process_;
@@ -76,6 +89,9 @@ class Reloader final : public Reloads {
   Broker* broker_ LV_GUARDED_BY(mutex_);
   std::optional<FileWatch> watch_ LV_GUARDED_BY(mutex_);
   bool is_stopped_ LV_GUARDED_BY(mutex_) = false;
+  bool is_poll_due_ LV_GUARDED_BY(mutex_) = false;
+  MonotonicMs retry_at_ LV_GUARDED_BY(mutex_) = 0;
+  Latest<config::Configuration> file_;  // `running_` as it was read
   Latest<ReloadStatus> status_;
   std::atomic<bool> signal_waits_{false};
   Workers worker_{"reload", 1};

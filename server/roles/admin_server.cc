@@ -103,7 +103,12 @@ HttpResponse AdminServer::answer_metrics(const HttpRequest& request) const {
     const replication::Status status = callbacks_.status();
     const bool passes = status.serving && status.stalled.empty() &&
                         (path[1] == "serving" || status.role == "leader");
-    return HttpResponse(passes ? 200 : 503, status.role + "\n", "text/plain");
+    // Kubernetes restarts the single broker that a cluster grows from only when the new nodes are
+    // ready.
+    const bool is_founding =
+        request.query.contains("or_founding") &&
+        std::ranges::all_of(status.peers, [](const auto& it) { return it.role == "joining"; });
+    return HttpResponse(passes || is_founding ? 200 : 503, status.role + "\n", "text/plain");
   }
   if (auto answer = callbacks_.ask_broker(Service::kMetrics, request)) return std::move(*answer);
   if (path.empty() || path[0] != "metrics") return HttpResponse(404);

@@ -31,10 +31,11 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
       node_(loops_.env(), *settings_.cluster, node_events()),
       sockets_(loops_.ports_loop(), settings_, configuration_.credentials(),
                std::bind_front(&ClusterProcess::accept, this)),
-      reloader_(configuration_.source(), configuration_.current(),
-                {loops_.ports_loop(), sockets_, configuration_.credentials(),
-                 std::bind_front(&ClusterProcess::accept_configuration, this),
-                 [this] { return cluster_reload_.leader_digest(); }}),
+      reloader_(
+          configuration_.source(), configuration_.current(),
+          {loops_.ports_loop(), sockets_, configuration_.credentials(),
+           std::bind_front(&ClusterProcess::accept_configuration, this),
+           [this](std::int64_t since_ms) { return cluster_reload_.all_have_read_file(since_ms); }}),
       cluster_reload_(reloader_, forwarder_, [this] { return status(); }),
       admin_(settings_, clock, sockets_.local_key(),
              {.status = [this] { return status(); },
@@ -144,7 +145,8 @@ Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>
       {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
        &node_.lease_until(), std::bind_front(&ClusterProcess::take_snapshot, this)},
       ports,
-      &cluster_reload_};
+      &cluster_reload_,
+      std::bind_front(&ClusterReload::all_have_read_file, &cluster_reload_)};
   {
     const TlsFallback fallback(std::move(tls_files));
     own_broker_.emplace(configuration_.current(), configuration_.source(), clock_, replication);

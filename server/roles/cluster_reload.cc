@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include "protocol/base/words.h"
 #include "server/management/api/reload.h"
 
 namespace leveret::server {
 namespace {
 
-// A node applies its own file without a plan when it becomes the leader.
+// A GET without this header comes from release 0.3.0, and asks for the digest of the definitions.
+constexpr const char* kAskForFile = "x-file-identity";
+
+// Otherwise it would be unclear which file the operator wants.
 void require_same_definitions(const ReloadReport& leader, ReloadReport* node) {
   const auto has_plan = [](const ReloadReport& it) {
     return it.result == "planned" || it.result == "would_lose";
@@ -46,13 +50,14 @@ std::vector<ReloadReport> ClusterReload::reload(const ReloadRequest& request) {
 std::vector<ReloadReport> ClusterReload::ask_all(const replication::Status& cluster,
                                                  ReloadRequest request) {
   std::vector<ReloadReport> reports;
+  std::string leader_digest;  // A follower of release 0.3.0 needs it.
   for (const replication::PeerStatus& node : cluster.peers) {
     reports.push_back(node.name == cluster.node ? here_.reload_here(request)
-                                                : ask_other(node, request));
+                                                : ask_other(node, request, leader_digest));
     if (!request.text && cluster.peers.front().name == cluster.leader)
       require_same_definitions(reports.front(), &reports.back());
     if (node.name != cluster.leader) continue;
-    request.leader_digest = reports.back().digest;
+    leader_digest = reports.back().digest;
     if (reports.back().is_refused()) request.mode = ReloadRequest::Mode::kDryRun;
   }
   if (!cluster.serving)
@@ -66,6 +71,7 @@ std::string ClusterReload::send(const replication::PeerStatus& node, const char*
   HttpRequest request;
   request.method = method;
   request.target = "/reload";
+  request.headers[kAskForFile] = "true";
   request.body = std::move(body);
   auto answer = forwarder_.send_to(node.address, kNodeService, request);
   if (!answer || answer->status != 200)
@@ -74,12 +80,15 @@ std::string ClusterReload::send(const replication::PeerStatus& node, const char*
 }
 
 ReloadReport ClusterReload::ask_other(const replication::PeerStatus& node,
-                                      const ReloadRequest& request) const {
+                                      const ReloadRequest& request,
+                                      const std::string& leader_digest) const {
   const std::string body = json_object([&](JsonWriter& out) {
     out.field("check", request.mode == ReloadRequest::Mode::kCheck)
         .field("apply", request.mode == ReloadRequest::Mode::kApply);
     out.field("allow_loss", request.allows_loss).field("local", request.is_local);
-    out.field("text", request.text).field("leader_digest", request.leader_digest);
+    out.field("text", request.text)
+        .field("name", request.text_name)
+        .field("leader_digest", leader_digest);
   });
   ReloadReport report{"rabbit@" + node.name, "", "unreachable"};
   try {
@@ -98,6 +107,10 @@ ReloadReport ClusterReload::ask_other(const replication::PeerStatus& node,
 
 HttpResponse ClusterReload::answer_node(const HttpRequest& request) {
   using enum ReloadRequest::Mode;
+  if (request.method == "GET" && request.headers.contains(kAskForFile)) {
+    const config::FileIdentity file = here_.file_identity();
+    return HttpResponse(200, file.digest + " " + std::to_string(file.time_ms), "text/plain");
+  }
   if (request.method == "GET") return HttpResponse(200, here_.digest(), "text/plain");
   const JsonFields body = JsonFields::parse(request.body);
   const ReloadReport report =
@@ -108,22 +121,28 @@ HttpResponse ClusterReload::answer_node(const HttpRequest& request) {
                          .is_local = body.flag("local"),
                          .text = body.has("text") ? std::optional(body.text("text")) : std::nullopt,
                          .is_for_other_node = body.has("text"),
-                         .leader_digest = body.text_or("leader_digest")});
+                         .text_name = body.text_or("name")});
   return HttpResponse(200, json_object([&](JsonWriter& out) {
                         write_reload_report(out.field("digest", report.digest), report);
                       }));
 }
 
-std::string ClusterReload::leader_digest() const {
-  const replication::Status cluster = cluster_();
-  const auto leader =
-      std::ranges::find(cluster.peers, cluster.leader, &replication::PeerStatus::name);
-  if (leader == cluster.peers.end() || leader->name == cluster.node) return "";
-  try {
-    return send(*leader, "GET", "");
-  } catch (const std::runtime_error&) {
-    return "";
-  }
+bool ClusterReload::all_have_read_file(std::int64_t since_ms) const {
+  const config::FileIdentity own = here_.file_identity();
+  if (own.time_ms < since_ms) return false;
+  replication::Status cluster = cluster_();
+  std::erase_if(cluster.peers,
+                [&](const auto& it) { return it.role == "copy" || it.name == cluster.node; });
+  if (!std::ranges::all_of(cluster.peers, &replication::PeerStatus::reachable)) return false;
+  return std::ranges::all_of(cluster.peers, [&](const replication::PeerStatus& node) {
+    try {
+      const std::string answer = send(node, "GET", "");
+      const auto [digest, time] = split_at(answer, ' ');
+      return digest == own.digest && whole_number<std::int64_t>(time).value_or(0) >= since_ms;
+    } catch (const std::runtime_error&) {
+      return false;
+    }
+  });
 }
 
 }  // namespace leveret::server

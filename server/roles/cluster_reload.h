@@ -25,12 +25,13 @@ class ClusterReload final : public Reloads {
 
   // Answers a request of another node's ClusterReload.
   HttpResponse answer_node(const HttpRequest& request);
-  // Reloader::digest() of the leader. Empty if no other node leads, or if it does not answer.
-  std::string leader_digest() const;
+  // Whether all members have the same file as this node, and have read it after that time.
+  bool all_have_read_file(std::int64_t since_ms) const;
 
  private:
   std::vector<ReloadReport> ask_all(const replication::Status& cluster, ReloadRequest request);
-  ReloadReport ask_other(const replication::PeerStatus& node, const ReloadRequest& request) const;
+  ReloadReport ask_other(const replication::PeerStatus& node, const ReloadRequest& request,
+                         const std::string& leader_digest) const;
   // Returns the body of the answer. Throws std::runtime_error.
   std::string send(const replication::PeerStatus& node, const char* method, std::string body) const;
 

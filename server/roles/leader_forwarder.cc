@@ -39,7 +39,9 @@ std::optional<HttpResponse> LeaderForwarder::send_to(const std::string& address,
   }
   if (stream->input().empty()) return std::nullopt;
   stream->input().consume(1);
-  stream->set_timeout({std::chrono::minutes(10)});
+  // A node answers a question about its file at once, and a new leader may be waiting for that.
+  if (service != kNodeService || request.method != "GET")
+    stream->set_timeout({std::chrono::minutes(10)});
   HttpRequest forwarded;
   forwarded.method = request.method;
   forwarded.target = request.target;

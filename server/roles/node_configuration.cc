@@ -15,6 +15,8 @@ namespace {
 
 // Marks the TLS files among the inputs of the configuration, which a restart passes on.
 constexpr std::string_view kTlsInput = "tls ";
+// A restart does not read the files again, so it passes on when they were read.
+constexpr const char* kReadAtInput = "time read";
 
 Credentials first_credentials(const config::Configuration& configuration, const Clock& clock) {
   TlsFiles inherited;
@@ -33,7 +35,13 @@ NodeConfiguration::NodeConfiguration(config::Configuration configuration,
       initial_settings_(configuration.settings),
       credentials_(first_credentials(configuration, clock)),
       current_(std::move(configuration)),
-      preferred_(initial_settings_.cluster->preferred) {}
+      preferred_(initial_settings_.cluster->preferred) {
+  if (const auto read_at = current_.inputs.extract(kReadAtInput)) {
+    current_.as_read.time_ms = std::stoll(read_at.mapped());
+    // The consent was for the start, not for every later change of leader.
+    current_.allows_loss = false;
+  }
+}
 
 config::Configuration NodeConfiguration::current() const {
   const Lock lock(mutex_);
@@ -71,6 +79,7 @@ void NodeConfiguration::accept(config::Configuration fresh) {
 std::string NodeConfiguration::restart_process(const std::vector<std::string>& arguments) const {
   Lock lock(mutex_);
   config::InputFiles files = current_.inputs;
+  files[kReadAtInput] = std::to_string(current_.as_read.time_ms);
   lock.unlock();
   for (const auto& [path, contents] : tls_files()) files[std::string(kTlsInput) + path] = contents;
   const int inputs = config::store_inputs(files);

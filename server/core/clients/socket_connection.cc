@@ -53,7 +53,6 @@ void SocketConnection::hand_over(const std::shared_ptr<SocketConnection>& succes
 
 void SocketConnection::start() {
   loop_->assert_home();
-  log_event("accepted");
   watch_socket();
   resume_reading();
 }
@@ -92,7 +91,7 @@ std::function<void()> SocketConnection::end_and_close_later(const char* reason) 
 void SocketConnection::end_without_closing(const char* reason) {
   finish();
   if (const std::string problem = transport_->problem(); problem.empty()) {
-    log_event(reason);
+    if (received_.bytes > 0) log_event(reason);
   } else {
     log_of(LogArea::kConnection).warn("connection {}: {}", name(), problem);
   }
@@ -191,6 +190,9 @@ void SocketConnection::on_ready(Socket::Ready what) {
 }
 
 void SocketConnection::count_received(std::size_t bytes) {
+  // The TCP probes of load balancers send nothing, and would fill the log.
+  if (received_.bytes == 0 && bytes > 0) [[unlikely]]
+    log_event("accepted");
   watchdog_.note_read(loop_->now());
   loop_->traffic().bytes += bytes;
   received_ = {received_.bytes + bytes, received_.times + 1};

@@ -7,7 +7,6 @@
 #include "config/model/exchange_types.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
-#include "server/core/control/file_drift.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/vhosts.h"
@@ -28,7 +27,8 @@ void review_vhosts(Control& control, const config::Definitions& definitions) {
     const std::size_t predeclared =
         config::kPredeclaredExchanges.size() + (name == control.event_vhost ? 1 : 0);
     const bool holds_something = vhost.exchanges.size() > predeclared || !vhost.queues.empty() ||
-                                 vhost.routes.binding_count() > 0;
+                                 vhost.routes.binding_count() > 0 ||
+                                 control.origins.retaining_vhosts.contains(name);
     if (holds_something) {
       log_of(LogArea::kDefinitions)
           .warn("vhost '{}' is no longer in the configuration; it is kept with its contents",
@@ -67,13 +67,6 @@ void apply_exchanges(Control& control, const config::Definitions& definitions) {
 
 void apply_queues(Control& control, const config::Definitions& definitions) {
   for (const config::QueueDefinition& queue : definitions.queues) {
-    if (Vhost* vhost = control.vhosts.find(queue.vhost)) {
-      if (QueueRecord* record = vhost->find_queue(queue.name)) {
-        config::QueueSettings settings = with_pending_protection(*vhost, *record, queue);
-        if (settings != *record->from_arguments) control.sweep.add_queue(queue.vhost, queue.name);
-        record->from_arguments = std::move(settings);
-      }
-    }
     QueueDeclaration wanted;
     wanted.vhost = queue.vhost;
     wanted.name = queue.name;
@@ -132,31 +125,17 @@ void apply_bindings(Control& control, const config::Definitions& definitions) {
 
 }  // namespace
 
-config::QueueSettings with_pending_protection(const Vhost& vhost, const QueueRecord& record,
-                                              const config::QueueDefinition& queue) {
-  config::QueueSettings result = *record.from_arguments;
-  const config::QueueSettings file = settings_from_file(vhost, record, queue);
-  if (record.exclusive || file.type != result.type) return result;
-  // `result` may still have the protection of an earlier file.
-  config::QueueSettings own;
-  config::restore_queue_arguments({queue.vhost, queue.name}, protocol::FieldTable(record.arguments),
-                                  &own, record.is_legacy);
-  const auto& overflow =
-      own.overflow == config::Overflow::kDropHead && file.overflow != own.overflow ? file : own;
-  result.overflow = overflow.overflow;
-  result.overflow_declared = overflow.overflow_declared;
-  const auto& dead = !own.dead_letter_exchange && file.dead_letter_exchange ? file : own;
-  result.dead_letter_exchange = dead.dead_letter_exchange;
-  result.dead_letter_routing_key = dead.dead_letter_routing_key;
-  result.dead_letter_strategy = dead.dead_letter_strategy;
-  return result;
-}
-
 void apply_configuration(Control& control, const config::Configuration& configuration) {
   const config::Definitions& definitions = configuration.definitions;
 
   if (control.policies.follow_settings(configuration.settings))
     control.sweep.add_all(ObjectKind::kQueue);
+  for (const auto& [queue, hold] : control.policies.holds())
+    control.sweep.add_queue(hold.vhost, hold.name);
+  control.policies.set_holds(configuration.applied.holds);
+  control.policies.set_held_alternates(configuration.applied.alternates);
+  for (const auto& [queue, hold] : control.policies.holds())
+    control.sweep.add_queue(hold.vhost, hold.name);
   // An exchange may lack a key queue that could not be stored, or that a start has yet to create.
   control.sweep.add_all(ObjectKind::kExchange);
   control.default_queue_type = configuration.settings.default_queue_type;

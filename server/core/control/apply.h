@@ -9,10 +9,4 @@ namespace leveret::server {
 // control.sweep afterwards.
 void apply_configuration(Control& control, const config::Configuration& configuration);
 
-// Returns record.from_arguments, plus the file's overflow and dead-letter arguments where the queue
-// would otherwise drop messages. A start or SIGHUP changes no arguments, but it does apply the
-// file's policies, whose limits may rely on these.
-config::QueueSettings with_pending_protection(const Vhost& vhost, const QueueRecord& record,
-                                              const config::QueueDefinition& queue);
-
 }  // namespace leveret::server

@@ -30,6 +30,8 @@ struct FileOrigins {
   config::Row remembered;  // what this process has last stored; see config::remembered_row()
   // False: Vhost::file_bindings may have some that a client has made, too.
   bool noted = true;
+  // At a start: the vhosts with retained messages, which stay even if they have left the file.
+  std::set<std::string> retaining_vhosts;
 };
 
 // What the control loop owns, as one of its parts. The operations on it stand in the headers beside

@@ -39,7 +39,8 @@ std::string describe_key_change(std::string_view key, const std::string& before,
                                 const std::string& after) {
   const auto text = [key](const std::string& table) -> std::string {
     const auto value = protocol::FieldTable(table).find(key);
-    return value ? value->to_text() : "none";
+    if (!value) return "none";
+    return value->to_text().empty() ? "''" : value->to_text();
   };
   return fmt::format("{} {} -> {}", key, text(before), text(after));
 }
@@ -114,12 +115,15 @@ std::optional<Drift> drift_of(const Control& control, const config::ExchangeDefi
   const ExchangeRecord* record = vhost == nullptr ? nullptr : vhost->find_exchange(wanted.name);
   std::string difference = record == nullptr ? "" : exchange_difference(*record, wanted);
   if (record != nullptr && difference.empty()) return std::nullopt;
-  return Drift{record == nullptr ? Drift::State::kMissing : Drift::State::kConflict,
-               "exchange",
-               wanted.vhost,
-               wanted.name,
-               describe_definition("exchange", wanted.vhost, wanted.name),
-               std::move(difference)};
+  return Drift{
+      record == nullptr ? Drift::State::kMissing : Drift::State::kConflict,
+      "exchange",
+      wanted.vhost,
+      wanted.name,
+      describe_definition("exchange", wanted.vhost, wanted.name),
+      std::move(difference),
+      record != nullptr && (exchange::exchange_type_name(record->spec.type) != wanted.type ||
+                            !changed_table_keys(record->spec.arguments, wanted.arguments).empty())};
 }
 
 std::optional<Drift> drift_of(const Control& control, const config::BindingDefinition& wanted) {
@@ -153,7 +157,7 @@ void replace_arguments(Control& control, Vhost& vhost, const config::QueueDefini
 }
 
 void predict_queue_limits(const Control& control, const config::Definitions& file,
-                          std::vector<std::string>* refusals) {
+                          std::vector<PredictedRefusal>* refusals) {
   std::map<std::string, std::size_t> new_queues;
   for (const config::QueueDefinition& queue : file.queues) {
     const Vhost* vhost = control.vhosts.find(queue.vhost);
@@ -167,8 +171,9 @@ void predict_queue_limits(const Control& control, const config::Definitions& fil
     const std::size_t count =
         new_queues[wanted.name] + (vhost == nullptr ? 0 : vhost->queue_count());
     if (limit >= 0 && std::cmp_greater(count, limit))
-      refusals->push_back(fmt::format("vhost '{}' would have {} queues, but its limit is {}",
-                                      wanted.name, count, limit));
+      refusals->push_back({wanted.name, "",
+                           fmt::format("vhost '{}' would have {} queues, but its limit is {}",
+                                       wanted.name, count, limit)});
   }
 }
 
@@ -176,7 +181,7 @@ void predict_queue_limits(const Control& control, const config::Definitions& fil
 // ones.
 void predict_rule_conflicts(const Vhost& vhost, const config::Definitions& file,
                             const exchange::ExchangeSpec& router,
-                            std::vector<std::string>* refusals) {
+                            std::vector<PredictedRefusal>* refusals) {
   exchange::RouteBuilder routes;
   routes.put_exchange(router);
   const auto bind = [&routes](exchange::Binding binding) {
@@ -195,7 +200,8 @@ void predict_rule_conflicts(const Vhost& vhost, const config::Definitions& file,
   }
   for (const exchange::Binding& binding : missing) {
     if (const auto error = check_conflict(routes, router, binding))
-      refusals->push_back(describe_definition(vhost.name, binding) + ": " + error->text);
+      refusals->push_back(
+          {vhost.name, router.name, describe_definition(vhost.name, binding) + ": " + error->text});
     bind(binding);
   }
 }
@@ -241,6 +247,11 @@ bool find_some_drift(const Control& control, const config::Definitions& file, st
   return *position < list_start;
 }
 
+bool has_new_arguments(const Control& control, const config::QueueDefinition& queue) {
+  const auto drift = drift_of(control, queue);
+  return drift && drift->state == Drift::State::kArguments;
+}
+
 config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& record,
                                          const config::QueueDefinition& queue) {
   const std::string wanted = arguments_from_file(vhost, record, queue);
@@ -263,15 +274,15 @@ void change_queue_arguments(Control& control, const config::Definitions& file) {
     });
   });
   for (const config::QueueDefinition& queue : file.queues) {
-    const auto drift = drift_of(control, queue);
-    if (drift && drift->state == Drift::State::kArguments)
+    if (has_new_arguments(control, queue))
       replace_arguments(control, *control.vhosts.find(queue.vhost), queue);
   }
 }
 
-std::vector<std::string> predict_refusals(const Control& control, const config::Definitions& file,
-                                          const Policies& policies) {
-  std::vector<std::string> refusals;
+std::vector<PredictedRefusal> predict_refusals(const Control& control,
+                                               const config::Definitions& file,
+                                               const Policies& policies) {
+  std::vector<PredictedRefusal> refusals;
   predict_queue_limits(control, file, &refusals);
   for (const config::ExchangeDefinition& wanted : file.exchanges) {
     ExchangeRecord record;

@@ -27,6 +27,7 @@ struct Drift {
   std::string vhost, name;
   std::string object;  // a result of describe_definition()
   std::string difference = {};
+  bool changes_routing = false;  // of an exchange: its bindings would mean something else
 };
 
 // "queue 'jobs' in vhost '/'"
@@ -41,6 +42,8 @@ std::string describe_table_change(const std::string& before, const std::string& 
 bool find_some_drift(const Control& control, const config::Definitions& file, std::size_t* position,
                      std::vector<Drift>* found);
 
+// Whether the queue is in the state kArguments.
+bool has_new_arguments(const Control& control, const config::QueueDefinition& queue);
 // What QueueRecord::from_arguments would be after change_queue_arguments().
 config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& record,
                                          const config::QueueDefinition& queue);
@@ -48,9 +51,15 @@ config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& 
 // next PolicySweep, so a limit can move between a policy and an argument without a gap.
 void change_queue_arguments(Control& control, const config::Definitions& file);
 
-// Returns a sentence for each missing queue or binding of the file that could not be created under
+struct PredictedRefusal {
+  std::string vhost;
+  std::string router;  // empty: the vhost has too many queues
+  std::string text;
+};
+// Returns a refusal for each missing queue or binding of the file that could not be created under
 // the file's `policies`.
-std::vector<std::string> predict_refusals(const Control& control, const config::Definitions& file,
-                                          const Policies& policies);
+std::vector<PredictedRefusal> predict_refusals(const Control& control,
+                                               const config::Definitions& file,
+                                               const Policies& policies);
 
 }  // namespace leveret::server

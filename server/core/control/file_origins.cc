@@ -34,23 +34,6 @@ config::Change origins_noted() {
 // This has a row of its own, because an earlier release rewrites the remembered configuration.
 constexpr const char* kFirstGivingWayName = "first-queue-giving-way";
 
-config::Change switch_noted(const char* name, bool value) {
-  return config::put_parameter(
-      {"", "configuration", name, protocol::FieldTableBuilder().boolean("value", value).take()},
-      config::Origin::kConfiguration);
-}
-
-std::optional<bool> stored_switch(const config::StoredDefinitions& stored, const char* name) {
-  for (const auto& [parameter, origin] : stored.parameters) {
-    if (origin != config::Origin::kConfiguration) continue;
-    const config::Change row = config::put_parameter(parameter, origin);
-    for (const bool value : {false, true}) {
-      if (row.row == switch_noted(name, value).row) return value;
-    }
-  }
-  return std::nullopt;
-}
-
 void switch_binding_key(Control& control, Vhost& vhost, const exchange::Binding& old,
                         bool sparkplug) {
   const std::string key = protocol::mqtt::switched_key(old.routing_key, sparkplug);
@@ -109,12 +92,36 @@ void drop_file_binding(Control& control, Vhost& vhost, const exchange::Binding& 
   });
 }
 
+}  // namespace
+
+config::Change switch_noted(const char* name, bool value) {
+  return config::put_parameter(
+      {"", "configuration", name, protocol::FieldTableBuilder().boolean("value", value).take()},
+      config::Origin::kConfiguration);
+}
+
+std::optional<bool> stored_switch(const config::StoredDefinitions& stored, const char* name) {
+  for (const auto& [parameter, origin] : stored.parameters) {
+    if (origin != config::Origin::kConfiguration) continue;
+    const config::Change row = config::put_parameter(parameter, origin);
+    for (const bool value : {false, true}) {
+      if (row.row == switch_noted(name, value).row) return value;
+    }
+  }
+  return std::nullopt;
+}
+
 void remember_configuration(Control& control, const config::Configuration& configuration) {
   config::Change change = config::remembered_row(configuration);
   if (change.row == control.origins.remembered) return;
-  // Each process salts the passwords differently, so each start writes this row. That must not
-  // prevent a start on a full disk.
-  if (!control.turn.started() && is_data_disk_full(configuration.settings)) {
+  // A start can borrow only a little space. Without the new row, the next start plans again.
+  constexpr std::size_t kBorrowedBytesMax = std::size_t{32} * 1024;
+  const auto is_large = [](const auto& column) {
+    const auto* text = std::get_if<std::string>(&column);
+    return text != nullptr && text->size() > kBorrowedBytesMax;
+  };
+  if (!control.turn.started() && is_data_disk_full(configuration.settings) &&
+      std::ranges::any_of(change.row, is_large)) {
     return log_of(LogArea::kDefinitions)
         .warn("the disk is full, so the stored copy of the users and policies is not updated");
   }
@@ -122,8 +129,6 @@ void remember_configuration(Control& control, const config::Configuration& confi
   control.turn.record(std::move(change));
   control.turn.record_undo([&control] { control.origins.remembered.clear(); });
 }
-
-}  // namespace
 
 bool is_data_disk_full(const config::Settings& settings) {
   constexpr std::uintmax_t kFreeBytesMin = 1U << 20;
@@ -137,6 +142,7 @@ void load_origins(Control& control, const config::StoredDefinitions& stored) {
   for (const auto& [parameter, origin] : stored.parameters) {
     const config::Change row = config::put_parameter(parameter, origin);
     if (row.row == origins_noted().row) control.origins.noted = true;
+    if (config::is_remembered_row(parameter, origin)) control.origins.remembered = row.row;
   }
 }
 
@@ -191,7 +197,6 @@ void follow_sparkplug(Control& control, const config::StoredDefinitions& stored,
 
 void follow_file(Control& control, const config::Configuration& configuration) {
   const config::Definitions& file = configuration.definitions;
-  remember_configuration(control, configuration);
   config::ConfiguredNames before = control.origins.names;
   config::ConfiguredNames::Difference names = control.origins.names.follow(file);
   for (const std::string& name : names.gone) {

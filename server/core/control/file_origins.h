@@ -27,10 +27,16 @@ bool load_literal_dots(Control& control, const config::StoredDefinitions& stored
 void follow_sparkplug(Control& control, const config::StoredDefinitions& stored,
                       const config::MqttSettings& settings);
 
-// At start and on reload, before apply_configuration(): stores the configuration for the next
-// start. What is no longer in it goes, and the log says so. Exchanges and queues stay, for they may
+// At start and on reload, before apply_configuration(): what is no longer in the file
+// goes, and the log says so. Exchanges and queues stay, for they may
 // hold messages, and so does what a client has made, too. Without a file, bindings stay as well.
 void follow_file(Control& control, const config::Configuration& configuration);
+// Stores the configuration for the next start, or the next leader.
+void remember_configuration(Control& control, const config::Configuration& configuration);
+
+// A stored flag of the data directory. Empty: it has never been stored.
+std::optional<bool> stored_switch(const config::StoredDefinitions& stored, const char* name);
+config::Change switch_noted(const char* name, bool value);
 
 // A start must then store nothing that can wait for the next one.
 bool is_data_disk_full(const config::Settings& settings);

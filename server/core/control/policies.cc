@@ -24,6 +24,25 @@ Policies::Policies(const config::Configuration& configuration)
       mqtt_(configuration.settings.mqtt),
       discarded_(configuration.settings.discarded) {}
 
+Policies::Policies(const config::Catalog& catalog, const config::Settings& settings) {
+  config::Catalog only_policies;
+  only_policies.policies = catalog.policies;
+  only_policies.operator_policies = catalog.operator_policies;
+  const config::Definitions lists = config::definitions_of(only_policies);
+  policies_ = config::PolicySet(lists.policies, lists.operator_policies);
+  follow_settings(settings);
+}
+
+void Policies::set_holds(const std::vector<config::QueueHold>& holds) {
+  holds_.clear();
+  for (const config::QueueHold& hold : holds) holds_[{hold.vhost, hold.name}] = hold;
+}
+
+void Policies::set_held_alternates(const std::vector<config::AlternateHold>& holds) {
+  held_alternates_.clear();
+  for (const auto& hold : holds) held_alternates_[{hold.vhost, hold.exchange}] = hold.alternate;
+}
+
 bool Policies::follow_settings(const config::Settings& settings) {
   const auto used = [this] {
     return std::tuple(compatibility_.overflow_drops, compatibility_.rabbitmq4_quorum_queues,
@@ -38,6 +57,15 @@ bool Policies::follow_settings(const config::Settings& settings) {
 
 config::EffectiveQueue Policies::in_force(const Vhost& vhost, const std::string& name,
                                           const config::QueueSettings& from_arguments) const {
+  config::EffectiveQueue result = without_hold(vhost, name, from_arguments);
+  if (holds_.empty()) return result;
+  if (const auto at = holds_.find({vhost.name, name}); at != holds_.end())
+    at->second.apply_to(&result.settings);
+  return result;
+}
+
+config::EffectiveQueue Policies::without_hold(const Vhost& vhost, const std::string& name,
+                                              const config::QueueSettings& from_arguments) const {
   if (from_arguments.delays || is_key_queue(name)) return {from_arguments, {}};
   if (from_arguments.holds_discards) {
     config::QueueSettings own;
@@ -76,6 +104,8 @@ bool Policies::apply_to(const Vhost& vhost, ExchangeRecord* exchange) const {
       is_router || spec.cache ? protocol::FieldTable(spec.arguments) : protocol::FieldTable());
   if (!is_router) now.router = {};
   const config::DiscardReasons expected = now.policy.expected_discards();
+  if (!now.alternate_exchange && held_alternates_.contains({vhost.name, spec.name}))
+    now.alternate_exchange = held_alternates_.at({vhost.name, spec.name});
   const bool differs = now.alternate_exchange != spec.alternate_exchange ||
                        now.router != spec.router || expected != spec.expected_discards;
   spec.expected_discards = expected;

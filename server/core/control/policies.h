@@ -1,9 +1,12 @@
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include "config/model/catalog.h"
 #include "config/model/policy.h"
 #include "config/yaml/yaml_loader.h"
 #include "server/core/control/vhost.h"
@@ -15,6 +18,7 @@ class Policies {
  public:
   Policies() = default;
   explicit Policies(const config::Configuration& configuration);
+  Policies(const config::Catalog& catalog, const config::Settings& settings);
 
   config::EffectiveQueue in_force(const Vhost& vhost, const std::string& name,
                                   const config::QueueSettings& from_arguments) const;
@@ -30,10 +34,21 @@ class Policies {
   }
   // Returns true if the settings change what in_force() returns.
   bool follow_settings(const config::Settings& settings);
+  using Holds =
+      std::map<std::pair<std::string, std::string>, config::QueueHold>;  // by vhost and queue
+  const Holds& holds() const { return holds_; }
+  void set_holds(const std::vector<config::QueueHold>& holds);
+  void set_held_alternates(const std::vector<config::AlternateHold>& holds);
   bool keeps_discards() const { return discarded_.max_bytes > 0; }
 
  private:
+  config::EffectiveQueue without_hold(const Vhost& vhost, const std::string& name,
+                                      const config::QueueSettings& from_arguments) const;
+
   config::PolicySet policies_;
+  Holds holds_;
+  std::map<std::pair<std::string, std::string>, std::string>
+      held_alternates_;  // by vhost and exchange
   config::Compatibility compatibility_;
   config::MqttSettings mqtt_;
   config::DiscardedSettings discarded_;

@@ -8,6 +8,7 @@
 #include "server/core/control/cluster_id.h"
 #include "server/core/control/definition_events.h"
 #include "server/core/control/discarded_queues.h"
+#include "server/core/control/file_drift.h"
 #include "server/core/control/file_origins.h"
 #include "server/core/control/vhosts.h"
 #include "server/runtime/loop/call.h"
@@ -52,25 +53,58 @@ void Registry::seed(const config::Configuration& configuration,
     store_federation_name(name, &wanted);
   }
   if (config::adopt_changes(file, wanted, &state)) return;
-  for (const config::Change& row : config::rows_between(*made_.get(), state.made)) {
+  replace_made(state.made);
+}
+
+void Registry::preset_queue_types(const config::Configuration& configuration) {
+  const config::Catalog all =
+      config::merged(config::catalog_of(configuration.definitions), *made());
+  for (const auto& [name, vhost] : control_.vhosts.all()) {
+    const config::VhostDefinition* own = all.vhosts.get({name});
+    vhost->broker_queue_type = own != nullptr && !own->default_queue_type.empty()
+                                   ? own->default_queue_type
+                                   : configuration.settings.default_queue_type;
+  }
+}
+
+void Registry::replace_made(const config::Catalog& made) {
+  const std::vector<config::Change> rows = config::rows_between(*made_.get(), made);
+  if (rows.empty()) return;
+  control_.turn.record_undo([this, before = *made_.get(), names = control_.origins.names] {
+    made_.set(before);
+    control_.origins.names = names;
+  });
+  for (const config::Change& row : rows) {
     control_.origins.names.note(row);
     control_.turn.record(row);
   }
-  made_.set(std::move(state.made));
+  made_.set(made);
 }
 
-void Registry::follow(const config::Configuration& configuration) {
+void Registry::without_changes(const std::function<void()>& work) {
+  const Lock lock(changing_);
+  work();
+}
+
+void Registry::follow(const config::Configuration& configuration,
+                      const config::Definitions& objects, const config::Catalog& made) {
+  replace_made(made);
+  change_queue_arguments(control_, objects);
   configuration_ = configuration;
   vhost_defaults_.set(configuration.vhost_defaults);
   declared_.set(config::catalog_of(configuration.definitions));
   const config::Catalog all = config::merged(*declared(), *made_.get());
   config::Configuration applied = configuration;
+  applied.definitions = objects;
+  // The next leader needs what is still to be applied. A single broker has its file for that, but
+  // needs the held bindings of queues that are not durable.
+  remember_configuration(control_, configuration.settings.cluster ? configuration : applied);
   std::erase_if(applied.definitions.vhosts, [&all](const config::VhostDefinition& vhost) {
     const config::VhostDefinition* winner = all.vhosts.get({vhost.name});
     return winner == nullptr || *winner != vhost;
   });
   put_made_vhosts();
-  follow_file(control_, configuration);
+  follow_file(control_, applied);
   follow_policies(all);
   apply_configuration(control_, applied);
   for (const auto& [name, vhost] : control_.vhosts.all()) review_discarded_queue(control_, *vhost);
@@ -96,17 +130,6 @@ void Registry::publish_all() {
   catalog.drop_orphans();
   follow_policies(catalog);
   publish(catalog, config::orphans_of(all, catalog));
-}
-
-config::Catalog Registry::preview(const config::Configuration& configuration) const {
-  config::Catalog catalog =
-      config::merged(config::catalog_of(configuration.definitions), *made_.get());
-  const auto now = in_force();
-  for (const auto& [key, vhost] : now->vhosts) {
-    if (!catalog.vhosts.contains(key)) catalog.vhosts.put(vhost);
-  }
-  catalog.drop_orphans();
-  return catalog;
 }
 
 void Registry::publish(const config::Catalog& catalog, const config::Catalog& orphans) {
@@ -180,7 +203,9 @@ void Registry::reset() {
   commit(nullptr, empty, all, "");
   run_and_sweep("", [this] {
     seed(configuration_, {});
-    follow(configuration_);
+    configuration_.applied.holds.clear();
+    configuration_.applied.alternates.clear();
+    follow(configuration_, configuration_.definitions, *made());
   });
 }
 

@@ -32,15 +32,22 @@ class Registry {
   // of release 0.1.0.
   void seed(const config::Configuration& configuration, const config::StoredDefinitions& stored,
             const std::string& node_name = "");
+  // At start, before a plan compares queues: tells the vhosts whether they have a default queue
+  // type.
+  void preset_queue_types(const config::Configuration& configuration);
   // On the control loop, at start and on reload: brings the file into force. After a reload, call
-  // finish_policies().
-  void follow(const config::Configuration& configuration);
+  // finish_policies(). `objects` is what can be applied of its definitions now, and `made` replaces
+  // made(). REQUIRES: without_changes() is running, unless the broker is starting.
+  void follow(const config::Configuration& configuration, const config::Definitions& objects,
+              const config::Catalog& made);
+  // Any thread that may block. Calls work() while no change() runs.
+  void without_changes(const std::function<void()>& work);
 
   // Any thread.
   const std::string& file() const { return file_; }
   std::shared_ptr<const config::Catalog> in_force() const { return in_force_.get(); }
-  // What would be in force after follow().
-  config::Catalog preview(const config::Configuration& configuration) const;
+  // What was made at run time.
+  std::shared_ptr<const config::Catalog> made() const { return made_.get(); }
   // With what is built in.
   std::shared_ptr<const config::Catalog> declared() const { return declared_.get(); }
 
@@ -68,6 +75,7 @@ class Registry {
   void keep_declared_objects(const std::string& vhost);
   [[noreturn]] void refuse(const std::string& what) const;
   // On the control loop.
+  void replace_made(const config::Catalog& made);
   void put_made_vhosts();
   // Works out anew what is in force, from the file and what was made.
   void publish_all();

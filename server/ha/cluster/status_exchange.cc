@@ -211,9 +211,9 @@ void StatusExchange::warn_about(const StatusHeartbeat& heard, bool is_non_member
         node_.settings.node));
   }
   if (heard.is_leader && heard.digests != digests_) {
-    peers.warn_once(fmt::format(
-        "the configuration of the leader, {}, is in force, and differs from this node's in: {}",
-        sender, fmt::join(differing_keys(digests_, heard.digests), ", ")));
+    peers.warn_once(
+        fmt::format("the configuration of the leader, {}, differs from this node's in: {}", sender,
+                    fmt::join(differing_keys(digests_, heard.digests), ", ")));
   }
 }
 

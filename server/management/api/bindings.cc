@@ -100,7 +100,11 @@ HttpResponse get_bindings(Call& call) {
       out.field("properties_key", properties_key(binding));
       if (!call.asks("explain")) return;
       out.field("source_type", "exchange");
-      if (of_file[binding.vhost].contains(binding)) out.field("declared_in", call.node.config_file);
+      if (of_file[binding.vhost].contains(binding))
+        out.field("declared_in",
+                  call.node.file_declaring(
+                      "bindings", binding.vhost,
+                      binding.source + " " + binding.destination + " " + binding.routing_key));
       out.field("may_unbind", call.passes(binding.vhost, [&binding](const AccessCheck& check) {
         return check.bind(binding);
       }));

@@ -42,6 +42,30 @@ std::vector<const Definition*> selected(const Call& call, const std::string& par
   return all.starting_with({name.value_or("")}, name ? 1 : 0);
 }
 
+template <typename Definition>
+std::string file_declaring(const BrokerContext& node,
+                           [[maybe_unused]] config::Keyed<Definition> config::Catalog::*kind,
+                           const Definition& it) {
+  if constexpr (requires { it.pattern; }) {
+    return node.file_declaring(
+        kind == &config::Catalog::policies ? "policies" : "operator_policies", it.vhost, it.name);
+  } else if constexpr (requires { it.component; }) {
+    const bool is_upstream = it.component == Definition::kUpstream;
+    return node.file_declaring(it.component == Definition::kShovel ? "shovels"
+                               : is_upstream                       ? "federation_upstreams"
+                                                                   : "federation_upstream_sets",
+                               it.vhost, it.name);
+  } else if constexpr (requires { it.user; }) {
+    return node.file_declaring(std::is_same_v<Definition, config::PermissionDefinition>
+                                   ? "permissions"
+                                   : "topic_permissions",
+                               it.vhost, it.user);
+  } else {
+    return node.file_declaring(
+        std::is_same_v<Definition, config::UserDefinition> ? "users" : "vhosts", "/", it.name);
+  }
+}
+
 // With explain=true, writes "declared_in" for an object of the configuration file. Only that file
 // can change such an object.
 template <typename Definition>
@@ -50,7 +74,7 @@ void write_origin(JsonWriter& out, const Call& call,
   if (!call.asks("explain")) return;
   const auto declared = call.node.registry.declared();
   if (((*declared).*kind).declares(config::catalog_key(definition)))
-    out.field("declared_in", call.node.registry.file());
+    out.field("declared_in", file_declaring(call.node, kind, definition));
 }
 
 // Handles PUT and DELETE for a limit of a user or a vhost.

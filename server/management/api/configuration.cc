@@ -163,6 +163,18 @@ HttpResponse get_configuration(Call& call) {
   });
 }
 
+HttpResponse get_reload(Call& call) {
+  const ReloadStatus status = call.node.reloads->status();
+  const auto held = call.node.held_changes.get();
+  return call.object([&](JsonWriter& out) {
+    out.field("file", call.node.config_file).field("failure", status.failure);
+    if (call.node.started_with.cluster)
+      out.field("version", *call.node.configuration_version.get());
+    if (status.applied_at_ms > 0) out.field("reloaded_at", status.applied_at_ms);
+    out.objects("held", *held, [&](const HeldChange& it) { out.field("text", it.text()); });
+  });
+}
+
 HttpResponse post_reload(Call& call) {
   return answer_reload(*call.node.reloads, call.request,
                        call.user.source == Identity::Source::kLocal);
@@ -172,6 +184,7 @@ HttpResponse post_reload(Call& call) {
 
 Endpoints configuration_endpoints() {
   return {{"GET", "configuration", Role::kAdministrator, get_configuration},
+          {"GET", "configuration/reload", Role::kAdministrator, get_reload},
           {"POST", "configuration/reload", Role::kAdministrator, post_reload}};
 }
 

@@ -24,6 +24,7 @@
 #include "server/management/api/import.h"
 #include "server/management/api/limits.h"
 #include "server/management/statistics/batches.h"
+#include "server/runtime/json/yaml_export.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/log_area.h"
 
@@ -125,6 +126,12 @@ HttpResponse export_definitions(Call& call) {
   if (const std::string name = call.query("download"); !name.empty())
     response.headers["content-disposition"] = "attachment; filename=" + percent_encode(name);
   return response;
+}
+
+HttpResponse export_configuration(Call& call) {
+  std::vector<std::string> warnings;
+  const std::string yaml = export_as_yaml(export_definitions(call).body, &warnings);
+  return call.object([&](JsonWriter& out) { out.field("yaml", yaml).field("warnings", warnings); });
 }
 
 // Returns the request body, or the part "file" of a multipart form.
@@ -298,6 +305,7 @@ HttpResponse import_definitions(Call& call) {
 Endpoints definition_endpoints() {
   return {
       {"GET", "definitions/:vhost?", Role::kAdministrator, export_definitions},
+      {"GET", "configuration/export", Role::kAdministrator, export_configuration},
       {"POST", "definitions/:vhost?", Role::kAdministrator, import_definitions},
   };
 }

@@ -6,6 +6,7 @@
 #include "server/core/clients/access_check.h"
 #include "server/management/api/discarded.h"
 #include "server/management/diagnosis/attention.h"
+#include "server/management/ui/texts.h"
 
 namespace leveret::server {
 namespace {
@@ -42,17 +43,27 @@ void write_unroutable_keys(JsonWriter& out, Call& call, const ListedExchange& ex
   });
 }
 
+// The text of a loss in a vhost that keeps discarded messages.
+std::string as_kept(std::string text) {
+  constexpr std::string_view kDropped = " dropped,";
+  if (const std::size_t at = text.find(kDropped); at != std::string::npos)
+    text.replace(at, kDropped.size(), " discarded,");
+  return text + " " + format_text("attention.kept");
+}
+
 }  // namespace
 
 void write_finding(JsonWriter& out, Call& call, const Finding& finding) {
   out.field("severity", name_of(finding.severity)).field("trouble", finding.trouble);
   out.field("kind", finding.kind).field("vhost", finding.vhost).field("name", finding.name);
-  out.field("text", finding.text()).field("loss", finding.lost > 0);
+  const bool is_kept = finding.lost > 0 && sees_discarded_messages(call, finding.vhost);
+  out.field("text", is_kept ? as_kept(finding.text()) : finding.text())
+      .field("loss", finding.lost > 0);
   if (finding.lost > 0) {
     out.field("lost", finding.lost).field("reason", finding.reason);
     out.field("last_at", call.node.clock().wall_ms() - finding.age_ms);
     out.field("deleted", finding.is_deleted);
-    if (sees_discarded_messages(call, finding.vhost)) out.field("kept", true);
+    if (is_kept) out.field("kept", true);
   }
   if (finding.consumer != nullptr && call.sees(*finding.consumer))
     out.field("connection", finding.consumer->name);

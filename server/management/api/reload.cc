@@ -13,14 +13,15 @@ ReloadRequest read_reload_request(const HttpRequest& request) {
   if (!request.query.empty()) throw std::invalid_argument("send the options in a JSON body");
   const JsonFields body = JsonFields::parse(request.body);
   for (const auto& entry : body.all()) {
-    if (!has_word(std::array{"dry_run", "allow_loss", "text"}, entry.name))
+    if (!has_word(std::array{"dry_run", "allow_loss", "text", "name"}, entry.name))
       throw std::invalid_argument("unknown key '" + std::string(entry.name) +
-                                  "'; expected dry_run, allow_loss or text");
+                                  "'; expected dry_run, allow_loss, text or name");
   }
   ReloadRequest wanted;
   if (!body.flag("dry_run")) wanted.mode = ReloadRequest::Mode::kApply;
   wanted.allows_loss = body.flag("allow_loss");
   if (body.has("text")) wanted.text = body.text("text");
+  wanted.text_name = body.text_or("name");
   if (wanted.text && !body.flag("dry_run")) throw std::invalid_argument("text needs dry_run");
   return wanted;
 }

@@ -20,7 +20,10 @@ void write_file_origin(JsonWriter& out, const Call& call,
   const auto is_same = [&](const Definition& it) {
     return it.name == object.name && it.vhost == object.vhost;
   };
-  if (std::ranges::any_of((*file).*list, is_same)) out.field("declared_in", call.node.config_file);
+  const char* section =
+      std::is_same_v<Definition, config::QueueDefinition> ? "queues" : "exchanges";
+  if (std::ranges::any_of((*file).*list, is_same))
+    out.field("declared_in", call.node.file_declaring(section, object.vhost, object.name));
 }
 
 }  // namespace leveret::server

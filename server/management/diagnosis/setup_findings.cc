@@ -103,6 +103,16 @@ void add_reload_findings(std::vector<Finding>& all, const BrokerContext& node) {
   for (const std::string& key : status.restart_keys)
     all.push_back(setup_finding(Severity::kNotice, "restart_pending", "node", {"", node.name},
                                 {{"key", key}}));
+  if (!status.edited_file.empty())
+    all.push_back(setup_finding(Severity::kNotice, "reload_pending", "node", {"", node.name},
+                                {{"name", status.edited_file}}));
+  const auto held = node.held_changes.get();
+  for (const HeldChange& it : *held) {
+    // A conflict is reported as drift.
+    if (!it.is_conflict)
+      all.push_back(setup_finding(Severity::kWarning, "change_held", it.kind, {it.vhost, it.name},
+                                  {{"reason", it.text()}}));
+  }
   for (const Drift& drift : find_drift(node, *node.file_definitions.get())) {
     const auto text = [drift] {
       return format_text(drift.state == Drift::State::kMissing     ? "attention.drift_missing"

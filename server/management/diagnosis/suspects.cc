@@ -35,7 +35,8 @@ class WorstQueues {
     state = host.report();
   }
 
-  void rank_batch(const std::function<bool(const std::string&)>& shows) {
+  void rank_batch(const std::function<bool(const std::string&)>& shows,
+                  const OmittedFinding& omitted) {
     for (auto& queue : batch_) {
       const QueueRow row{queue.first, std::move(queue.second)};
       // A queue with losses is a suspect anyway.
@@ -46,6 +47,9 @@ class WorstQueues {
       if (worst_.size() <= most_) continue;
       worst_.erase(std::prev(worst_.end()));
       ++omitted_;
+      if (omitted)
+        omitted({diagnosis.trouble_severity(), diagnosis.trouble(), "queue", row.vhost(),
+                 row.name(), nullptr});
     }
     batch_.clear();
   }
@@ -66,7 +70,8 @@ class WorstQueues {
 }  // namespace
 
 Suspects find_suspects(BrokerContext& node, const History& history, std::size_t most,
-                       const std::function<bool(const std::string&)>& shows) {
+                       const std::function<bool(const std::string&)>& shows,
+                       const OmittedFinding& omitted) {
   std::vector<ConnectionId> connections;
   std::set<ObjectName> queues, exchanges;
   WorstQueues worst(history, most);
@@ -81,7 +86,7 @@ Suspects find_suspects(BrokerContext& node, const History& history, std::size_t 
       worst.add(host);
     }
   };
-  visitors.after_queue_batch = [&] { worst.rank_batch(shows); };
+  visitors.after_queue_batch = [&] { worst.rank_batch(shows, omitted); };
   visitors.exchange = [&](const ExchangeCounts& it) {
     if (it.is_router || (it.flow != nullptr && it.flow->counts[FlowCount::kUnroutable] > 0))
       exchanges.insert({it.vhost.name, std::string(it.name)});

@@ -5,9 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "server/management/diagnosis/finding.h"
 #include "server/management/statistics/history.h"
 
 namespace leveret::server {
+
+using OmittedFinding = std::function<void(const Finding&)>;
 
 // The objects that may have a finding, sorted by vhost and name. Healthy objects are not copied.
 struct Suspects {
@@ -20,8 +23,10 @@ struct Suspects {
 };
 
 // Call it from a thread that may block. A queue whose only finding cannot be among the worst `most`
-// is just counted. It is ignored if shows(vhost) is false.
+// is just counted. It is ignored if shows(vhost) is false. omitted() gets those findings
+// without their texts, if `most` is 0.
 Suspects find_suspects(BrokerContext& node, const History& history, std::size_t most,
-                       const std::function<bool(const std::string&)>& shows);
+                       const std::function<bool(const std::string&)>& shows,
+                       const OmittedFinding& omitted = nullptr);
 
 }  // namespace leveret::server

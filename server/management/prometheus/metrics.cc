@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <filesystem>
 #include <fmt/format.h>
 #include <map>
 #include <string>
@@ -12,6 +13,7 @@
 #include "config/rabbitmq/compatible_version.h"
 #include "server/management/prometheus/cluster.h"
 #include "server/management/prometheus/federation.h"
+#include "server/management/prometheus/findings.h"
 #include "server/management/prometheus/objects.h"
 #include "server/management/prometheus/protocols.h"
 #include "server/management/prometheus/retained.h"
@@ -175,6 +177,11 @@ void write_store_and_alarms(Exposition& out, const BrokerContext& node, const No
   out.histogram("leveret_fsync_seconds", "Time of a sync of the journal", state.sync_times, 1e6);
   out.single("leveret_journal_written_bytes_total", "Bytes written to the journal",
              state.counts[NodeCount::kWrittenBytes]);
+  std::error_code error;
+  const auto space = std::filesystem::space(node.started_with.data_dir, error);
+  if (!error)
+    out.single("leveret_disk_size_bytes", "Size of the disk with the data directory",
+               space.capacity);
   out.single("leveret_message_memory_bytes", "Memory that messages take", state.message_memory);
   out.begin("leveret_certificate_expiry_timestamp_seconds", "Expiry time of a certificate in use");
   const auto expiries = node.certificate_expiries.get();
@@ -184,8 +191,8 @@ void write_store_and_alarms(Exposition& out, const BrokerContext& node, const No
 
 }  // namespace
 
-HttpResponse answer_metrics(BrokerContext& node, Federation& federation,
-                            const HttpRequest& request) {
+HttpResponse answer_metrics(const Management& management, const HttpRequest& request) {
+  BrokerContext& node = management.node;
   using enum Exposition::View;
   const std::map<std::string, Exposition::View> views{
       {"aggregated", kAggregated}, {"per-object", kPerObject}, {"detailed", kDetailed}};
@@ -210,7 +217,8 @@ HttpResponse answer_metrics(BrokerContext& node, Federation& federation,
     write_deaths(out, stats.node.queues);
     write_gather_metrics(out, stats.node.gathers);
     write_retained_metrics(out, node.loops);
-    write_federation_metrics(out, federation.list());
+    write_federation_metrics(out, management.federation.list());
+    write_finding_metrics(out, management);
     write_store_and_alarms(out, node, stats.node);
     write_cluster_metrics(out, node.replication_status());
     write_reload_metrics(out, node.reloads->status());

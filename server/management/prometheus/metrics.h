@@ -6,8 +6,9 @@
 
 namespace leveret::server {
 
+struct Management;
+
 // Answers on the metrics port, without a login. Any thread that may block.
-HttpResponse answer_metrics(BrokerContext& node, Federation& federation,
-                            const HttpRequest& request);
+HttpResponse answer_metrics(const Management& management, const HttpRequest& request);
 
 }  // namespace leveret::server

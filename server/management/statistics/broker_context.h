@@ -38,6 +38,13 @@ struct BrokerContext {
     for (const Port& port : ports()) found |= port.protocol.find(protocol) != std::string::npos;
     return found;
   }
+  // The main file or an included one; see Definitions::included_from.
+  std::string file_declaring(const char* section, const std::string& vhost,
+                             const std::string& object) const {
+    const auto all = file_definitions.get();
+    const auto at = all->included_from.find({section, vhost, object});
+    return at == all->included_from.end() ? registry.file() : at->second;
+  }
   std::vector<Port> ports() const { return *open_ports.get(); }
   const Clock& clock() const { return loops.control().clock(); }
   ProgressWatch& progress() const { return loops.control().part<ProgressWatch>(); }
@@ -58,6 +65,8 @@ struct BrokerContext {
 
   Latest<std::vector<Port>> open_ports = {};
   Latest<config::Definitions> file_definitions = {};  // as last applied
+  Latest<std::vector<HeldChange>> held_changes = {};
+  Latest<std::int64_t> configuration_version = {};
   Latest<config::Settings> settings = {};
   Latest<std::vector<config::ConfigurationFinding>> configuration_findings = {};
   Latest<Users> users = {};

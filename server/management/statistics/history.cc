@@ -150,6 +150,7 @@ void History::sample(std::int64_t tick) {
     note(key, exchange.counts);
     note(flow_key(key), server::flow_of(exchange.counts, exchange.flow));
   };
+  visitors.discarded_queue = visitors.queue;
   const BrokerTotals totals(node_, visitors);
   busy_queues_ = busy_queues;
 

@@ -16,7 +16,8 @@ struct ReloadRequest {
     kDryRun,
     kCheck,   // changes nothing, but a refusal counts as a failed reload
     kApply,   // all or nothing
-    kSignal,  // applies what it can, also with losses, and changes no arguments
+    kSignal,  // see Consent::kPolicies
+    kWatch,   // see Consent::kNone
   };
 
   Mode mode = Mode::kDryRun;
@@ -25,7 +26,7 @@ struct ReloadRequest {
   bool is_local = true;
   std::optional<std::string> text = {};  // for kDryRun: stands in for the contents of the file
   bool is_for_other_node = false;        // the settings in `text` are not compared
-  std::string leader_digest = {};        // see ReloadReport::digest; empty: not known
+  std::string text_name = {};  // of the file that has `text`; it may be that of an included file
 };
 
 // The plan and the result of a reload on one node. The API description lists the words.
@@ -49,9 +50,22 @@ struct ReloadReport {
   std::string digest = {};
 };
 
+// A change of the file that is not in effect yet.
+struct HeldChange {
+  std::string text() const { return reason.empty() ? object : object + ": " + reason; }
+
+  std::string_view kind;  // "queue", "exchange" or "vhost"
+  std::string vhost, name;
+  std::string object;  // a result of describe_definition()
+  std::string reason;
+  bool is_conflict = false;  // No consent can apply it.
+};
+
 struct ReloadStatus {
   std::string failure;  // of the last reload; it quotes nothing from the file
   std::vector<std::string> restart_keys;
+  std::int64_t applied_at_ms = 0;  // of the last reload, since 1970; 0: there was none
+  std::string edited_file = {};    // one that has changed since it was last read
 };
 
 // What the API and the metrics see of reloading. Any thread.
@@ -62,6 +76,9 @@ class Reloads {
   virtual std::vector<ReloadReport> reload(const ReloadRequest& request) = 0;
   virtual ReloadStatus status() const = 0;
 };
+
+// Logs the changes that are newly held back, and those that no longer are.
+void log_held_changes(const std::vector<HeldChange>& before, const std::vector<HeldChange>& now);
 
 // Waits for the control loop, which does other work in between.
 std::vector<Drift> find_drift(const BrokerContext& node, const config::Definitions& file);

@@ -34,9 +34,11 @@ void visit_all_connections(BrokerContext& node, const ObjectVisitors& visitors) 
 void visit_queues_of(Loop& home, const ObjectVisitors& visitors) {
   constexpr std::size_t kBatch = 1024;
   const auto visit = [&visitors](QueueHost& host) {
-    if (is_key_queue(host.identity().name) || host.settings().holds_discards) return;
+    if (is_key_queue(host.identity().name)) return;
+    const auto& visitor =
+        host.settings().holds_discards ? visitors.discarded_queue : visitors.queue;
     const QueueState state = host.report(/*with_details=*/false);
-    if (visitors.queue) visitors.queue(host, state);
+    if (visitor) visitor(host, state);
   };
   std::size_t position = 0;
   for (bool has_more = true; has_more;) {

@@ -22,6 +22,8 @@ struct ObjectVisitors {
   std::function<void(QueueHost&, const QueueState&)> queue = {};
   std::function<void(const ExchangeCounts&)> exchange = {};
   std::function<void()> after_queue_batch = {};  // runs on the calling thread
+  // In place of `queue` for leveret.discarded, which counts toward no total.
+  std::function<void(QueueHost&, const QueueState&)> discarded_queue = {};
 };
 
 // Also brings the counts of exchanges, of the process and of the LossRegister up to date.

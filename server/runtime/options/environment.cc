@@ -52,6 +52,7 @@ constexpr std::pair<const char*, const char*> kWithoutEffect[] = {
     {"RABBITMQ_LOG", kLogging},
     {"RABBITMQ_LOGS", kLogging},
     {"RABBITMQ_MNESIA_BASE", "set `data_dir` in the configuration"},
+    {"RABBITMQ_MNESIA_DIR", "set `data_dir` in the configuration"},
     {"RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS",
      "use the equivalent settings in the configuration file"},
 };
@@ -112,6 +113,14 @@ void note_without_effect(const config::Configuration& configuration,
       for (const char* suffix : {"", "_FILE"}) {
         const std::string name = std::string(prefix) + what + suffix;
         if (!has_text(std::getenv(name.c_str())) || has_word(followed, name)) continue;
+        // The file may read the variable itself, as that of the Helm chart does.
+        const std::string_view value = std::getenv(name.c_str());
+        const auto has_it = [&](const config::UserDefinition& user) {
+          return value == (name.ends_with("_PASS")   ? user.password.text
+                           : name.ends_with("_USER") ? user.name
+                                                     : "");
+        };
+        if (std::ranges::any_of(configuration.definitions.users, has_it)) continue;
         notices->push_back(name + " has no effect, because the configuration names users");
       }
     }
@@ -140,10 +149,8 @@ void set_user(const std::string& name, config::Definitions* definitions) {
 }
 
 void set_password(const std::string& password, config::Definitions* definitions) {
-  for (config::UserDefinition& user : definitions->users) {
-    user.password_hash = config::hash_configured_password(user.name, password);
-    user.hashing_algorithm = "rabbit_password_hashing_sha256";
-  }
+  for (config::UserDefinition& user : definitions->users)
+    config::set_configured_password(password, &user);
 }
 
 // True: the variable is set, and nothing has given it an effect.

@@ -197,6 +197,7 @@ void apply_container_defaults(const Options& options, config::Configuration* con
         options.config_file + " is empty, so guest can connect only from inside the container");
   } else if (!configuration->loopback_users_configured) {
     settings.loopback_users.clear();
+    configuration->opens_guest_by_default = true;
   }
 }
 
@@ -277,6 +278,7 @@ Options parse_options(int argc, const char* const* argv) {
       {"--force-promote", &options.force_promote},
       {"--forget-configuration", &options.forget_configuration},
       {"--watch-config", &options.watches_config},
+      {"--allow-loss", &options.allows_loss},
       {"--container", &options.container}};
   bool recovers = false;
   for (CommandLine line({argv + std::min(argc, 1), argv + argc}); line.next();) {
@@ -336,7 +338,8 @@ const char* help_text() {
 Configuration:
   --config FILE        read FILE (YAML or rabbitmq.conf); SIGHUP reloads it
   --check-config       print the errors and warnings of the configuration, and exit
-  --watch-config       reload when a configuration file changes, unless that would drop messages
+  --watch-config       apply the configuration files when they change, as a start does
+  --allow-loss         at this start, also apply changes that drop stored messages
   --forget-configuration
                        do not keep the users and policies of a file or variable that is missing now
   --strict             with --check-config or --test-routes, fail if there is a warning
@@ -348,7 +351,7 @@ Configuration:
   --container          use the defaults for a container: read $LEVERET_CONFIG_FILE,
                        /etc/leveret/leveret.yaml or /etc/rabbitmq/rabbitmq.conf if one exists;
                        unless that file says otherwise, listen on all addresses, let guest connect
-                       from any host, and store data in $LEVERET_DATA_DIR
+                       from any host if it is the only login, and store data in $LEVERET_DATA_DIR
   --loops N            number of event loops; 0 means one per core, but only one on two cores
   --log-format FORMAT  text or json
   --log-level LEVEL    trace, debug, info, warning or error
@@ -412,6 +415,7 @@ void apply_overrides(const Options& options, config::Configuration* configuratio
   if (options.loopback_users) settings.loopback_users = *options.loopback_users;
   if (options.loopback_users) configuration->loopback_users_configured = true;
   configuration->forgets_last = options.forget_configuration;
+  configuration->allows_loss = options.allows_loss;
   // Whoever asks a broker or looks at its data needs no user, and may not read secrets.
   if (options.action == Options::Action::kServe ||
       options.action == Options::Action::kCheckConfig) {

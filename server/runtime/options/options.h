@@ -34,6 +34,7 @@ struct Options {
   // With `container`, and unless it is given: what LEVERET_CONFIG_FILE names, or
   // /etc/leveret/leveret.yaml, or RabbitMQ's file, if it is there.
   std::string config_file;
+  bool allows_loss = false;
   bool watches_config = false;
   std::optional<config::PeerAddress> follow;  // kServe: as a warm standby of that broker
   // kServe: take over from a warm standby even if that is unsafe; see promote_standby().

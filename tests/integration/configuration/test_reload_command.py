@@ -71,9 +71,9 @@ def test_a_limit_that_keeps_the_messages_needs_no_consent(api):
 
 
 def test_changed_arguments_are_stored_and_the_previous_ones_can_be_declared(api, connect):
-    assert "x-max-length none -> 30" in api.daemon.reload(ARGUMENTS % "x-max-length: 30", "configuration reloaded")
+    assert "none -> 3 would drop 17" in api.daemon.reload(ARGUMENTS % "x-max-length: 3", "configuration reloaded")
     assert problems(api) == {"drift"}
-    reload(api, None)
+    api.daemon.reload(ARGUMENTS % "x-max-length: 30", "configuration reloaded")
     reload(api, ARGUMENTS % "x-max-length: 20, x-message-deduplication: true")
     for is_restarted in (False, True):
         if is_restarted:
@@ -164,7 +164,7 @@ def test_a_remote_caller_learns_nothing_about_files_and_variables(api):
     assert status == 409 and "hidden" not in str([answer, api("GET", "attention")])
 
 
-def test_the_watch_follows_swapped_links_waits_for_writers_and_refuses_losses(api):
+def test_the_watch_follows_swapped_links_waits_for_writers_and_holds_back_losses(api):
     daemon, folder = api.daemon, api.daemon.directory
 
     def publish_version(name, text):
@@ -187,13 +187,16 @@ def test_the_watch_follows_swapped_links_waits_for_writers_and_refuses_losses(ap
     eventually(lambda: depths(api) == {"jobs": 20, "half-written": 0})
     publish_version("..2", POLICY % "max-length: 5")
     daemon.wait_log("would drop 15 messages")
-    assert depths(api)["jobs"] == 20 and problems(api) == {"reload_failed"}
+    eventually(lambda: problems(api) == {"reload_failed"})
+    assert depths(api) == {"jobs": 20, "half-written": 0, "parked": 0}
+    api("DELETE", "queues/%2F/jobs/contents")
+    eventually(lambda: not problems(api))
 
 
 @pytest.mark.parametrize(("arguments", "parked"), [
     ("x-overflow: reject-publish", 0), ("x-dead-letter-exchange: '', x-dead-letter-routing-key: parked", 15)])
 @pytest.mark.parametrize("is_signal", [False, True])
-def test_skipped_arguments_protect_a_queue_from_a_new_limit(api, arguments, parked, is_signal):
+def test_new_arguments_protect_a_queue_from_a_new_limit(api, arguments, parked, is_signal):
     text = (POLICY % "max-length: 5").replace("[jobs", f"[{{name: jobs, arguments: {{{arguments}}}}}")
     if is_signal:
         assert "drop:" not in api.daemon.reload(QUICK_HASHES + text, "configuration reloaded")

@@ -335,13 +335,16 @@ def test_configured_and_declared_objects_live_side_by_side(daemon, restart, conn
     assert "not applied" not in daemon.output()
 
 
-def test_a_stored_queue_wins_over_a_configured_one_of_other_properties(daemon, connect):
+def test_a_start_gives_a_stored_queue_the_configured_arguments(daemon, connect):
     channel_of(connect, daemon).queue("mine", durable=True, arguments={"x-max-length": 5})
     end(daemon, signal.SIGTERM)
     daemon.write_config(CONFIG.replace("queues:\n", "queues:\n  - {name: mine, vhost: /, durable: true}\n"))
     daemon.start()
     channel_of(connect, daemon).queue("mine", durable=True, arguments={"x-max-length": 5})
-    assert "configured queue 'mine' in vhost '/' not applied" in daemon.output()
+    channel = channel_of(connect, daemon)
+    for _ in range(6):
+        channel.publish("", "mine")
+    assert channel.ready("mine") == 6
 
 
 def test_a_vhost_that_holds_something_outlives_its_place_in_the_configuration(daemon, connect):

@@ -171,5 +171,6 @@ def test_a_loss_in_the_first_moment_after_the_start_is_reported(api, shop):
     shop.connection.close()
     api.daemon.stop()
     api.daemon.write_config(QUICK_HASHES + "policies: [{name: short, pattern: q, definition: {max-length: 2}}]\n")
+    api.daemon.options.append("--allow-loss")
     api.daemon.start()
     eventually(lambda: losses(api) == {("q", "full"): 7})

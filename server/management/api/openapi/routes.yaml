@@ -427,6 +427,7 @@ Definitions and backups:
       download: string A file name for the header `Content-Disposition`.
     200: Definitions
   GET /api/definitions/{vhost}: {<<: *export, summary: Export one vhost without users and permissions}
+  GET /api/configuration/export: {summary: Export the definitions as a configuration file, 200: ConfigurationExport}
   POST /api/definitions: &import
     summary: Import definitions
     description: |
@@ -506,9 +507,10 @@ Broker and cluster:
     query: {memory: boolean=false Adds the field `memory`.}
     200: Node*
   GET /api/nodes/{node}: {<<: *nodes, summary: Show a node, 200: Node}
-  GET /api/nodes/{node}/memory: {summary: Show what the memory is used for, 200: NodeMemory}
+  GET /api/nodes/{node}/memory: {summary: Show what the memory is used for, 200: MemoryReport}
   GET /api/auth/attempts/{node}: {summary: Count successful and failed logins, 200: LoginAttempts*}
   GET /api/configuration: {summary: Show the main settings in effect, 200: object The keys are those of the YAML file. Secrets are left out.}
+  GET /api/configuration/reload: {summary: Show the last reload and the changes that are held back, 200: ReloadStatus}
   POST /api/configuration/reload:
     summary: Apply the configuration file on every node, or preview that
     description: Errors and warnings of the file can quote secrets, so only the local socket gets their texts.

@@ -809,7 +809,7 @@ Overview:
   cluster_tags: Placeholder
   node_tags: Placeholder
   sample_retention_policies: Placeholder
-NodeMemory: &memory
+MemoryReport: &memory
   memory: object Bytes in Erlang's categories. `binary` is messages, `other_system` is the rest, and `total.rss` is their sum.
 Node:
   <<: [*broker, *churn, *memory]
@@ -853,6 +853,16 @@ ReloadRequest:
   dry_run: boolean=false Returns the plan and changes nothing.
   allow_loss: boolean=false Applies the file even if that drops messages.
   text: string With `dry_run`, stands in for the contents of the file. Only the local socket accepts it.
+  name: string The file that `text` comes from. If one included file has that name, `text` stands in for that one.
+ReloadStatus:
+  file: string
+  failure: string Why the last reload did not apply the whole file, or empty.
+  version: integer In a cluster, the number of different files that it has applied.
+  reloaded_at: integer The time of this node's last reload, in milliseconds since 1970.
+  held: [{text: string}]
+ConfigurationExport:
+  yaml: string
+  warnings: [string]
 Reload:
   nodes:
     - node: string

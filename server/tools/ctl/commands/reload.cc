@@ -39,7 +39,7 @@ void reload_configuration(const Invocation& call) {
   const auto response = call.send(
       "POST", kPath, server::json_object([&](JsonWriter& out) {
         out.field("dry_run", call.has("dry-run")).field("allow_loss", call.has("allow-loss"));
-        if (has_file) out.field("text", read_file(call.words[1]));
+        if (has_file) out.field("text", read_file(call.words[1])).field("name", call.words[1]);
       }));
   if (response.status != 409) call.require_success(response, kPath);
   const Rows nodes = JsonFields::parse(response.body).objects("nodes");
@@ -67,7 +67,8 @@ Command reload_command() {
               "prints them. "
               "The exit code is 78 if the file cannot be applied, 65 if it would drop messages, "
               "and 69 if a node does not answer.\n"
-              "With `--dry-run`, FILE stands in for the broker's file. That does not work with "
+              "With `--dry-run`, FILE stands in for the broker's file, or for the included file of "
+              "the same name. That does not work with "
               "`--url`. The FILE `-` is standard input.",
           .example = "reload --dry-run",
           .options = {{"dry-run", "", "Report what would change, and change nothing."},

@@ -83,7 +83,7 @@ function clientStep(it) {
  */
 function objectSteps(it) {
   const { vhost, name } = it;
-  if (it.trouble === 'config_drift') return false;
+  if (it.trouble === 'config_drift' || it.trouble === 'change_held') return false;
   if (it.kind === 'queue') return queueSteps(it);
   if (it.kind === 'node') return nodeStep(it);
   if (it.kind === 'client') return clientStep(it);
