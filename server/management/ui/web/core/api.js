@@ -9,6 +9,7 @@ export class ApiError extends Error {
   constructor(status, body) {
     super(body.reason === 'Not Found' ? t('error.gone') : (body.reason ?? t('error.no_answer')));
     this.status = status;
+    this.body = body;
     this.needsLogin = body.error === 'not_authorized';
   }
 }

@@ -30,6 +30,7 @@ const MENU = [
     [
       { title: 'queues', icon: 'queue', views: ['queues', 'queue'] },
       { title: 'exchanges', icon: 'exchange', views: ['exchanges', 'exchange'] },
+      { title: 'discarded', icon: 'warning', views: ['discarded'], tag: 'administrator' },
       { title: 'route', icon: 'route', views: ['route'] },
       { title: 'policies', icon: 'policy', views: ['policies'] },
       { title: 'shovels', icon: 'shovel', views: ['shovels'], tag: 'monitoring' },
@@ -71,6 +72,7 @@ const MANUAL_PAGES = {
   'queue/clients': 'consumer-patterns',
   'queue/bindings': 'exchanges#declare-and-bind',
   'queue/settings': 'queues-and-policies#queue-arguments',
+  discarded: 'discarded-messages',
   exchanges: 'exchanges',
   exchange: 'exchanges',
   map: 'management-ui#read-the-map',

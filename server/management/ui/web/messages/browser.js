@@ -151,6 +151,8 @@ export function messageBrowser(queue, path) {
       patch(summary, await deadLetterSummary(path, cause, chooseCause));
     }
     summary.hidden = !summary.hasChildNodes();
+    // The button that was pressed is about to be replaced.
+    if (output.contains(document.activeElement)) output.focus();
     fill(output, [
       undecided !== undefined && h('p', { class: 'note warning' }, t('discarded.undecided', { n: undecided })),
       selectableList(source, messages, filter),

@@ -5,6 +5,7 @@ import { fill, h } from '../core/dom.js';
 import { loadSession, vhostNames } from '../core/session.js';
 import { sayCount, t } from '../core/words.js';
 import { aside, heading, panel, saveFile, section } from '../parts/blocks.js';
+import { configurationFile } from '../parts/configuration-file.js';
 import { FieldError, checkField, makeField, selectField, textField } from '../parts/fields.js';
 import { agreed, blaming, fieldGrid, form } from '../parts/forms.js';
 import { table, textColumn } from '../parts/table.js';
@@ -120,9 +121,10 @@ function importForm() {
   ];
 }
 
-export default () => [
+export default async () => [
   heading(t('definitions')),
   h('p', { class: 'faint' }, t('definitions.about')),
   section('export', panel(exportForm())),
   section('import', panel(importForm())),
+  section('file', panel(await configurationFile())),
 ];

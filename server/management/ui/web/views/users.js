@@ -68,7 +68,11 @@ function addUser() {
 
 /** @type {Column<User>[]} */
 const COLUMNS = [
-  { head: 'name', sort: 'name', cell: (it) => linkTo('user', it) },
+  {
+    head: 'name',
+    sort: 'name',
+    cell: (it) => [linkTo('user', it), it.declared_in && [' ', badge(t('user.of_file'), 'notice')]],
+  },
   { head: 'tags', sort: 'tags', cell: (it) => badges(it.tags.map((tag) => badge(tag, 'notice'))) },
   {
     head: 'vhosts',
@@ -80,5 +84,5 @@ const COLUMNS = [
 
 export default () => [
   heading(t('users'), addButton('user.add', addUser)),
-  pagedList({ path: () => 'users', columns: COLUMNS, fields: 'has_password' }),
+  pagedList({ path: () => 'users', columns: COLUMNS, fields: 'has_password,declared_in' }),
 ];
