@@ -18,10 +18,12 @@ groups:
         labels: {severity: critical}
         annotations: {summary: A disk alarm blocks the publishers.}
       - alert: LeveretDiskLow
-        expr: rabbitmq_disk_space_available_bytes{job="leveret"} < 2 * rabbitmq_disk_space_available_limit_bytes{job="leveret"}
+        expr: >-
+          rabbitmq_disk_space_available_bytes{job="leveret"} < 2 * rabbitmq_disk_space_available_limit_bytes{job="leveret"}
+          or rabbitmq_disk_space_available_bytes{job="leveret"} < 0.15 * leveret_disk_size_bytes{job="leveret"}
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: Less than twice the disk limit is free.}
+        annotations: {summary: Less than 15 % of the disk or twice the disk limit is free.}
       - alert: LeveretDiskSlow
         expr: histogram_quantile(0.99, rate(leveret_fsync_seconds_bucket{job="leveret"}[5m])) > 0.05
         for: 15m
@@ -32,8 +34,32 @@ groups:
         expr: >-
           increase(leveret_messages_lost_total{job="leveret"}[15m]) > 0
           or (leveret_messages_lost_total{job="leveret"} > 0 unless leveret_messages_lost_total{job="leveret"} offset 15m)
-        labels: {severity: critical}
+        labels: {severity: warning}
         annotations: {summary: Messages were lost. Run leveretctl attention.}
+      - alert: LeveretManyMessagesLost
+        expr: increase(leveret_messages_lost_total{job="leveret"}[15m]) > 100
+        labels: {severity: critical}
+        annotations: {summary: More than 100 messages were lost in 15 minutes. Run leveretctl attention.}
+      - alert: LeveretLinkDown
+        expr: leveret_findings{job="leveret",code="down"} > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: A shovel or a federation link is down. Run leveretctl attention.}
+      # The severity of this finding depends on whether messages still arrive.
+      - alert: LeveretNoConsumer
+        expr: sum without (severity) (leveret_findings{job="leveret",code="no_consumer",kind="queue"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: A queue has messages and no consumer. Run leveretctl attention.}
+      # All warnings that have no alert of their own.
+      - alert: LeveretNeedsAttention
+        expr: >-
+          leveret_findings{job="leveret",severity="warning",kind!="mqtt_session",
+          code!~"down|no_consumer|blocked|disk_near|certificate_.*|reload_failed|config_drift|peer_silent|copy_silent|peer_behind",
+          code!~"unroutable|expired|rejected|delivery_limit|dead_letters_lost|queue_deleted|undelivered"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The broker reports {{ $labels.code }}. Run leveretctl attention."}
       - alert: LeveretConsumerStuck
         expr: leveret_oldest_unacked_age_seconds{job="leveret"} > 600
         labels: {severity: warning}

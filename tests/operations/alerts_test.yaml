@@ -21,7 +21,13 @@ tests:
       - {series: 'leveret_fsync_seconds_bucket{job="leveret",instance="good",le="+Inf"}', values: 0+10x60}
       - {series: 'leveret_fsync_seconds_bucket{job="leveret",instance="bad",le="+Inf"}', values: 0+10x60}
       - {series: 'leveret_messages_lost_total{job="leveret",instance="good"}', values: 7x54 0x5}
-      - {series: 'leveret_messages_lost_total{job="leveret",instance="bad"}', values: 0x54 1x5}
+      - {series: 'leveret_messages_lost_total{job="leveret",instance="bad"}', values: 0x54 200x5}
+      - {series: 'leveret_findings{job="leveret",instance="good",code="down",severity="warning"}', values: 0x59 1}
+      - {series: 'leveret_findings{job="leveret",instance="bad",code="down",severity="warning"}', values: 1x60}
+      - {series: 'leveret_findings{job="leveret",instance="good",code="no_consumer",kind="mqtt_session"}', values: 1x60}
+      - {series: 'leveret_findings{job="leveret",instance="bad",code="no_consumer",kind="queue"}', values: 1x60}
+      - {series: 'leveret_findings{job="leveret",instance="good",code="rejected",severity="warning"}', values: 1x60}
+      - {series: 'leveret_findings{job="leveret",instance="bad",code="guest_open",severity="warning"}', values: 1x60}
       - {series: 'leveret_oldest_unacked_age_seconds{job="leveret",instance="good"}', values: 600x60}
       - {series: 'leveret_oldest_unacked_age_seconds{job="leveret",instance="bad"}', values: 601x60}
       - {series: 'leveret_certificate_expiry_timestamp_seconds{job="leveret",instance="good"}', values: 1300000x60}
@@ -48,6 +54,10 @@ tests:
           - {labels: '{alertname="LeveretDiskLow",instance="bad"}', value: 1}
           - {labels: '{alertname="LeveretDiskSlow",instance="bad"}', value: 1}
           - {labels: '{alertname="LeveretMessagesLost",instance="bad"}', value: 1}
+          - {labels: '{alertname="LeveretManyMessagesLost",instance="bad"}', value: 1}
+          - {labels: '{alertname="LeveretLinkDown",instance="bad"}', value: 1}
+          - {labels: '{alertname="LeveretNoConsumer",instance="bad"}', value: 1}
+          - {labels: '{alertname="LeveretNeedsAttention",instance="bad"}', value: 1}
           - {labels: '{alertname="LeveretConsumerStuck",instance="bad"}', value: 1}
           - {labels: '{alertname="LeveretCertificateExpires",instance="bad"}', value: 1}
           - {labels: '{alertname="LeveretReloadFailed",instance="bad"}', value: 1}
