@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import shutil
 import socket
 import ssl
 import subprocess
@@ -41,12 +42,12 @@ def address_of_pod(index):
 
 
 class Pod:
-    def __init__(self, objects, index, directory):
+    def __init__(self, objects, index, directory, kind="StatefulSet/mq"):
         self.address = address_of_pod(index)
-        [self.container] = objects["StatefulSet/mq"]["spec"]["template"]["spec"]["containers"]
+        [self.container] = objects[kind]["spec"]["template"]["spec"]["containers"]
         self.mounts = {it["name"]: directory / it["mountPath"][1:] for it in self.container["volumeMounts"]}
         for path in self.mounts.values():
-            path.mkdir(parents=True)
+            path.mkdir(parents=True, exist_ok=True)
         if tls := self.mounts.get("tls"):
             subprocess.run([ROOT / "server/tools/test-certificates.sh", tls], check=True)
             (tls / "server.pem").rename(tls / "tls.crt")
@@ -63,6 +64,8 @@ class Pod:
 
     def configure(self, objects):
         text = objects["ConfigMap/mq"]["data"]["leveret.yaml"].replace("'*", "'" + self.address)
+        for name, other in objects["ConfigMap/mq"]["data"].items():
+            self.config.with_name(name).write_text(other)
         self.config.write_text(re.sub(r"mq-(\d)\.mq-nodes", lambda it: address_of_pod(int(it[1])), text))
 
     def succeeds(self, *command):
@@ -132,12 +135,60 @@ def test_one_broker_refuses_guest_and_follows_its_config_map(install):
     assert pod.passes_probes()
 
 
-def test_users_of_the_config_replace_the_default_user(install):
-    [pod] = install(config="users: [{name: own, password_env: LEVERET_DEFAULT_PASS}]\n"
+@pytest.mark.parametrize("tags", ["", "administrator"])
+def test_only_an_administrator_of_the_config_replaces_the_default_user(install, tags):
+    [pod] = install(config=f"users: [{{name: own, password_env: LEVERET_DEFAULT_PASS, tags: [{tags}]}}]\n"
                            "permissions: [{user: own, configure: a, write: a, read: a}]")
     pod.connect("own").close()
-    with pytest.raises(pika.exceptions.ProbableAuthenticationError):
-        pod.connect()
+    assert pod.succeeds("leveretctl", "authenticate_user", "app", SECRET["password"]) == (not tags)
+
+
+@pytest.mark.parametrize("config, code", [
+    ("polices: []", 1), ("users: [{name: a, password_env: UNSET}]", 1),
+    ("vhosts: [/, shop]\npermissions: [{user: app, vhost: shop, configure: a, write: a, read: a}]", 0),
+    *((path.read_text(), 0) for path in (ROOT / "docker/config/leveret.yaml", *ROOT.glob("*/leveret.example.yaml"))),
+], ids=lambda it: str(it)[:12])
+def test_an_upgrade_checks_the_new_file(tmp_path, config, code):
+    objects = render(config=config, replicas=3, env=[{"name": "APP_PASSWORD", "value": "x"}])
+    assert objects["ConfigMap/mq-check"]["data"] == objects["ConfigMap/mq"]["data"]
+    assert Pod(objects, 0, tmp_path, "Job/mq-check").process.wait(60) == code
+
+
+def test_one_broker_grows_into_a_cluster_in_the_order_of_a_rolling_update(install, tmp_path):
+    pods = install(config=CONFIG)
+    with pods[0].connect() as connection:
+        connection.channel().basic_publish("", "jobs", b"kept", pika.BasicProperties(delivery_mode=2))
+    grown = render(config=CONFIG, replicas=3)
+    pods[0].configure(grown)
+    for index in 2, 1, 0:
+        if index == 0:
+            pods[0].process.terminate()
+            pods[0].process.wait()
+        pods.append(Pod(grown, index, tmp_path / str(index)))
+        eventually(pods[-1].passes_probes)
+    eventually(lambda: pods[1].answers("metrics", "/health/serving"))
+    with pods[1].connect() as connection:
+        assert connection.channel().basic_get("jobs")[2] == b"kept"
+
+
+def test_a_subchart_shares_no_name_with_its_parent(tmp_path):
+    subprocess.run(["helm", "create", tmp_path / "shop"], check=True)
+    shutil.copytree(ROOT / "docker/chart", tmp_path / "shop/charts/leveret")
+    text = subprocess.check_output(["helm", "template", "shop", tmp_path / "shop", "--set",
+                                    "leveret.image=leveret,leveret.serviceAccount.create=true"])
+    names = [(it["kind"], it["metadata"]["name"]) for it in yaml.safe_load_all(text)]
+    assert len(names) == len(set(names)) and ("StatefulSet", "shop") in names
+
+
+def test_the_usual_values_reach_their_objects():
+    objects = render(fullnameOverride="bus", replicas=0, podLabels={"a": "b"}, priorityClassName="high",
+                     extraArgs=["--allow-loss"], serviceAccount={"create": True},
+                     service={"type": "LoadBalancer", "management": False}, ingress={"enabled": True, "host": "h"})
+    pod = objects["StatefulSet/bus"]["spec"]["template"]
+    assert pod["metadata"]["labels"]["a"] == "b" and pod["spec"]["containers"][0]["args"][-1] == "--allow-loss"
+    assert (pod["spec"]["priorityClassName"], pod["spec"]["serviceAccountName"]) == ("high", "bus")
+    assert [it["port"] for it in objects["Service/bus"]["spec"]["ports"]] == [5672]
+    assert "bus-management" in str(objects["Ingress/bus"]) and "Service/bus-management" in objects
 
 
 def test_a_certificate_leaves_only_the_plain_ports_that_are_asked_for(install):
@@ -156,7 +207,7 @@ def test_three_replicas_form_a_cluster(install):
 
 def test_the_alerts_of_a_release_select_only_its_pods():
     objects = render(replicas=3, monitoring={"operator": True, "labels": {"release": "prometheus"}})
-    [endpoint] = objects["PodMonitor/mq"]["spec"]["podMetricsEndpoints"]
+    endpoint = objects["PodMonitor/mq"]["spec"]["podMetricsEndpoints"][0]
     jobs = set(re.findall(r'job="(.*?)"', str(objects["PrometheusRule/mq"]["spec"]["groups"])))
     assert jobs == {endpoint["relabelings"][0]["replacement"]} == {"shop/mq"}
 

@@ -1,5 +1,36 @@
+{{- define "leveret.name" -}}
+{{ default (compact (list .Release.Name .Values.nameOverride) | join "-") .Values.fullnameOverride }}
+{{- end }}
+
+{{/* A chart of `helm create` names its own Service after the release, if that name contains the chart's. */}}
+{{- define "leveret.serviceName" -}}
+  {{- $name := include "leveret.name" . }}
+  {{- $path := splitList "/" .Template.BasePath }}
+  {{- $owner := lookup "v1" "Service" .Release.Namespace $name | dig "metadata" "labels" "app.kubernetes.io/name" "" }}
+  {{- if and (has "charts" $path) (eq $name .Release.Name) (contains (first $path) $name) (ne $owner "leveret") }}
+    {{- $name = printf "%s-%s" $name .Chart.Name }}
+  {{- end }}
+  {{- default $name .Values.service.name }}
+{{- end }}
+
+{{- define "leveret.serviceAccountName" -}}
+  {{- with .Values.serviceAccount }}
+    {{- if .name }}{{ .name }}{{ else if .create }}{{ include "leveret.serviceName" $ }}{{ end }}
+  {{- end }}
+{{- end }}
+
+{{/* The number of nodes that the release had when it last ran, or 0. */}}
+{{- define "leveret.installedSize" -}}
+  {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "leveret.name" .) }}
+  {{- default (dig "metadata" "annotations" "leveret/size" 0 $set) (dig "spec" "replicas" 0 $set) }}
+{{- end }}
+
+{{- define "leveret.size" -}}
+{{ default (include "leveret.installedSize" .) .Values.replicas }}
+{{- end }}
+
 {{- define "leveret.labels" -}}
-{app.kubernetes.io/name: leveret, app.kubernetes.io/instance: {{ quote .Release.Name }}}
+{app.kubernetes.io/name: leveret, app.kubernetes.io/instance: {{ include "leveret.name" . | quote }}}
 {{- end }}
 
 {{- define "leveret.managementPort" -}}
@@ -12,7 +43,18 @@
   {{- $ports := dict "amqp" (list 5672 5671 15678 15677) "mqtt" (list 1883 8883 15675 15676) "stomp" (list 61613 61614 15674 15673) }}
   {{- $all := list }}
   {{- $hasAmqp := false }}
-  {{- range .Values.listeners }}
+  {{- $given := .Values.listeners }}
+  {{- with (fromYaml .Values.config).listeners }}
+    {{- if $given }}{{ fail "Set listeners either as a value or in config." }}{{ end }}
+    {{- $given = . }}
+    {{- $isMissing := true }}
+    {{- range . }}
+      {{- if not (kindIs "map" .) }}{{ fail "Write each listener of config as a mapping, such as {port: 5672}." }}{{ end }}
+      {{- if and (eq (default "amqp" .protocol) "amqp") (not .websocket) }}{{ $isMissing = false }}{{ end }}
+    {{- end }}
+    {{- if $isMissing }}{{ $given = append $given dict }}{{ end }}
+  {{- end }}
+  {{- range default (list dict) $given }}
     {{- $protocol := default "amqp" .protocol }}
     {{- $tls := dig "tls" (not (empty $.Values.tlsSecretName)) . }}
     {{- if and $tls (not $.Values.tlsSecretName) }}{{ fail "A listener with TLS needs tlsSecretName." }}{{ end }}
@@ -27,26 +69,29 @@
 {{/* The sections of leveret.yaml that must match the Services and the pod. */}}
 {{- define "leveret.sections" -}}
   {{- $hasTls := not (empty .Values.tlsSecretName) }}
+  {{- $name := include "leveret.name" . }}
+  {{- $size := include "leveret.size" . | int }}
+  {{- $config := fromYaml .Values.config }}
   {{- $management := dict "address" "*" "port" (include "leveret.managementPort" . | int) "tls" $hasTls }}
   {{- $sections := dict
         "listeners" (include "leveret.listeners" . | fromJsonArray)
-        "management" (merge (dict "listeners" (list $management)) .Values.management)
-        "metrics" (dict "listeners" (list (dict "address" "*" "port" 15692))) }}
+        "management" (merge (dict "listeners" (list $management)) .Values.management (default dict $config.management))
+        "metrics" (merge (dict "listeners" (list (dict "address" "*" "port" 15692))) (default dict $config.metrics)) }}
   {{- if $hasTls }}
     {{- $files := dict "certificate" "../leveret-tls/tls.crt" "key" "../leveret-tls/tls.key" }}
     {{- $_ := set $sections "tls" (mergeOverwrite $files .Values.tls) }}
   {{- else if .Values.tls }}
     {{- fail "The value tls needs tlsSecretName." }}
   {{- end }}
-  {{- if gt (int .Values.replicas) 1 }}
+  {{- if gt $size 1 }}
     {{- $nodes := dict }}
-    {{- range until (int .Values.replicas) }}
-      {{- $pod := printf "%s-%d" $.Release.Name . }}
-      {{- $_ := set $nodes $pod (printf "%s.%s-nodes:5680" $pod $.Release.Name) }}
+    {{- range until $size }}
+      {{- $pod := printf "%s-%d" $name . }}
+      {{- $_ := set $nodes $pod (printf "%s.%s-nodes:5680" $pod $name) }}
     {{- end }}
-    {{- $cluster := dict "name" .Release.Name "node" "${NODE}" "nodes" $nodes "listen" "*:5680" "secret" "${CLUSTER_SECRET}" }}
+    {{- $cluster := dict "name" $name "node" "${NODE}" "nodes" $nodes "listen" "*:5680" "secret" "${CLUSTER_SECRET}" }}
     {{- $_ := set $sections "cluster" (mergeOverwrite $cluster .Values.cluster) }}
-  {{- else if .Values.cluster }}
+  {{- else if and .Values.cluster $size }}
     {{- fail "The value cluster needs at least 3 replicas." }}
   {{- end }}
   {{- toYaml $sections }}

@@ -1,16 +1,17 @@
-{{- $isCluster := gt (int .Values.replicas) 1 }}
-{{- $secret := default .Release.Name .Values.secretName }}
-{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" 0 | int }}
-{{- if and $running (ne $running (int .Values.replicas)) (not .Values.allowResize) }}
+{{- $size := include "leveret.size" . | int }}
+{{- $isCluster := gt $size 1 }}
+{{- $running := include "leveret.installedSize" . | int }}
+{{- if and (gt $running 1) (ne $running $size) (not .Values.allowResize) }}
   {{- fail (printf "This release has %d replicas. Keep that number, or set allowResize." $running) }}
 {{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "leveret.name" . }}
   labels: {{ include "leveret.labels" . }}
+  annotations: {leveret/size: {{ quote $size }}}
 spec:
-  serviceName: {{ .Release.Name }}-nodes
+  serviceName: {{ include "leveret.name" . }}-nodes
   replicas: {{ .Values.replicas }}
   # The first start of a cluster needs all nodes.
   podManagementPolicy: Parallel
@@ -21,19 +22,21 @@ spec:
   selector:
     matchLabels: {{ include "leveret.labels" . }}
   template:
-    # There is no checksum of the configuration, because a restart applies it even if that drops messages.
+    # There is no checksum of the configuration, because the brokers apply it without a restart.
     metadata:
-      labels: {{ include "leveret.labels" . }}
-      {{- if not .Values.monitoring.operator }}
-      annotations: {prometheus.io/scrape: "true", prometheus.io/port: "15692"}
-      {{- end }}
+      labels: {{ merge (include "leveret.labels" . | fromYaml) (default dict .Values.podLabels) | toJson }}
+      {{- $scrape := ternary dict (dict "prometheus.io/scrape" "true" "prometheus.io/port" "15692") .Values.monitoring.operator }}
+      annotations: {{ mergeOverwrite $scrape (default dict .Values.podAnnotations) | toJson }}
     spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
-      securityContext: {{ toJson .Values.securityContext }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
+      {{- include "leveret.podSpec" . | nindent 6 }}
+      {{- with include "leveret.serviceAccountName" . }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- range $key, $value := pick .Values "priorityClassName" "topologySpreadConstraints" "terminationGracePeriodSeconds" }}
+      {{- if $value }}
+      {{ $key }}: {{ toJson $value }}
+      {{- end }}
+      {{- end }}
       affinity:
         {{- with .Values.affinity }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- if not (hasKey .Values.affinity "podAntiAffinity") }}
@@ -44,32 +47,16 @@ spec:
                 matchLabels: {{ include "leveret.labels" . }}
         {{- end }}
       containers:
-        - name: leveret
-          image: {{ required "Set image to the name under which you have pushed the image." .Values.image | quote }}
-          imagePullPolicy: IfNotPresent
-          args: [{{ if .Values.watchConfig }}--watch-config{{ end }}]
-          envFrom: {{ toJson .Values.envFrom }}
+        - {{ include "leveret.container" . | indent 10 | trim }}
+          args: {{ concat (ternary (list "--watch-config") list .Values.watchConfig) (default list .Values.extraArgs) | default list | toJson }}
           env:
             - name: NODE
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
-            - {name: LEVERET_DEFAULT_USER, value: {{ quote .Values.user }}}
-            - name: LEVERET_DEFAULT_PASS
-              valueFrom:
-                secretKeyRef: {name: {{ quote $secret }}, key: password}
-            {{- if $isCluster }}
-            - name: CLUSTER_SECRET
-              valueFrom:
-                secretKeyRef: {name: {{ quote $secret }}, key: cluster}
-            {{- end }}
+            {{- include "leveret.env" . | nindent 12 }}
           # The client ports are not listed, so that adding a listener restarts no pod.
           ports:
             - {name: metrics, containerPort: 15692}
-          resources: {{ toJson .Values.resources }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           # No probe checks alarms, because consumers must be able to connect and end them.
           startupProbe:
             exec: {command: [leveretctl, -q, ping]}
@@ -78,7 +65,8 @@ spec:
             failureThreshold: 300
           readinessProbe:
             {{- if $isCluster }}
-            httpGet: {path: /health/serving, port: metrics}
+            # When a single broker grows into a cluster, its pod restarts only after the new ones are ready.
+            httpGet: {path: "/health/serving?or_founding=true", port: metrics}
             periodSeconds: 2
             {{- else }}
             exec: {command: [leveretctl, -q, check_running]}
@@ -89,21 +77,10 @@ spec:
             exec: {command: [leveretctl, -q, ping]}
             periodSeconds: 30
             timeoutSeconds: 10
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/leveret}
-            - {name: configuration, mountPath: /etc/leveret}
-            {{- if .Values.tlsSecretName }}
-            - {name: tls, mountPath: /etc/leveret-tls}
-            {{- end }}
-            {{- with .Values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: configuration
-          configMap: {name: {{ .Release.Name }}}
-        {{- with .Values.tlsSecretName }}
-        - name: tls
-          secret: {secretName: {{ quote . }}, defaultMode: 0440}
-        {{- end }}
-        {{- with .Values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
+          configMap: {name: {{ include "leveret.name" . }}}
+        {{- include "leveret.volumes" . | indent 8 }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
@@ -118,7 +95,7 @@ spec:
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ include "leveret.name" . }}
   labels: {{ include "leveret.labels" . }}
 spec:
   maxUnavailable: 1
