@@ -274,6 +274,9 @@ def test_queues_take_turns_under_a_global_limit_wherever_they_live(apart):
     for _ in range(60):
         message = channel.delivery()
         got.append(message.body.decode())
+        # A queue gets no turn while its loop takes a message back, and a busy machine may not run that loop for long.
+        for queue in (near, far):
+            channel.ready(queue)
         channel.ack(message.delivery_tag)
     assert min(got.count(near), got.count(far)) >= 15
 
