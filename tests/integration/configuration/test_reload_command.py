@@ -41,10 +41,15 @@ def depths(api):
 
 def problems(api):
     """The findings about the configuration, which must agree with the gauges."""
-    found, metrics = {it["trouble"].removeprefix("config_") for it in api("GET", "attention")}, api.metrics()
     names = {"reload_failed", "restart_pending", "drift"}
-    assert found & names == {name for name in names if metrics["leveret_config_" + name]}
-    return found & names
+
+    def findings():
+        return names & {it["trouble"].removeprefix("config_") for it in api("GET", "attention")}
+
+    # The watch can reload between two requests.
+    before, metrics, after = findings(), api.metrics(), findings()
+    assert {name for name in names if metrics["leveret_config_" + name]} in (before, after)
+    return after
 
 
 def test_every_kind_of_loss_is_counted_and_needs_consent(api):
