@@ -29,6 +29,7 @@ find_package(CURL 7.85 REQUIRED)
 find_package(SQLite3 3.37 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)
+pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 
 add_library(leveret_flags INTERFACE)
 # Looking for warnings takes GCC a third of its parsing time, so only strict builds do it.

@@ -1,6 +1,10 @@
 # Permissions and rules are evaluated for messages.
 leveret_library(model model rule rule/index)
-target_link_libraries(leveret_model PUBLIC leveret_config PRIVATE OpenSSL::Crypto PkgConfig::PCRE2)
+target_link_libraries(leveret_model PUBLIC leveret_config PRIVATE OpenSSL::Crypto PkgConfig::PCRE2 leveret_re2)
+
+# RE2 brings compiler options that the precompiled headers do not have.
+add_library(leveret_re2 STATIC rule/linear_regex.cc)
+target_link_libraries(leveret_re2 PRIVATE leveret_flags PkgConfig::RE2)
 
 leveret_library(config COLD . metadata rabbitmq yaml)
 target_link_libraries(leveret_config PUBLIC leveret_model leveret_protocol Threads::Threads

@@ -47,6 +47,8 @@ struct Binding {
   // Its age: later bindings of the vhost have higher ones. 0: it gets the next when it is bound.
   std::int64_t ordinal = 0;
   std::int64_t expires_at_ms = 0;  // wall clock; 0: never. Of subscriptions.
+  // It was stored by a release in which its x-rule had no effect, and keeps that routing.
+  bool ignores_rule = false;
 
   auto identity() const {
     return std::tie(source, destination, to_exchange, routing_key, arguments);
@@ -55,6 +57,12 @@ struct Binding {
     return a.identity() == b.identity();
   }
 };
+
+// See config::takes_extra_rules() and config::has_extra_rule().
+bool takes_extra_rules(ExchangeType source);
+bool applies_extra_rule(ExchangeType source, const Binding& binding);
+// For a copy that goes to another broker, which would apply the rule.
+void drop_ignored_rule(Binding* binding);
 
 // The entries of an arguments table sorted by name. RabbitMQ takes two bindings for the same if
 // their arguments differ in nothing but order: sort them before a bind, an unbind or a look-up.

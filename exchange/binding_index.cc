@@ -13,7 +13,8 @@ Binding BindingRecord::to_binding() const {
           .routing_key = std::string(routing_key.view()),
           .arguments = std::string(arguments.view()),
           .ordinal = ordinal,
-          .expires_at_ms = expires_at_ms};
+          .expires_at_ms = expires_at_ms,
+          .ignores_rule = ignores_rule};
 }
 
 BindingIndex::Identity BindingIndex::RecordTraits::lookup(const BindingRecord* record) {
@@ -64,6 +65,7 @@ BindingRecord& BindingIndex::add(ExchangeRecord& source, Endpoint& destination,
   owned->routing_key = SharedString(binding.routing_key);
   owned->arguments = SharedString(binding.arguments);
   owned->ordinal = binding.ordinal;
+  owned->ignores_rule = binding.ignores_rule;
   owned->expires_at_ms = binding.expires_at_ms;
   BindingRecord* record = owned.get();
   by_identity_.insert(RecordTraits::lookup(record), [record] { return record; });

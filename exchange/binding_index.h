@@ -33,7 +33,9 @@ struct BindingRecord : FromSourceHook, ToDestinationHook {
   Endpoint* destination = nullptr;
   SharedString routing_key;
   SharedString arguments;
-  std::int64_t ordinal = 0;
+  std::int64_t ordinal : 62 = 0;
+  bool ignores_rule : 1 = false;
+  bool has_extra_rule : 1 = false;  // It is among Exchange::rules.
   std::int64_t expires_at_ms = 0;
 
   Binding to_binding() const;

@@ -81,12 +81,15 @@ std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
                     .type = routing_type(exchange),
                     .router = exchange.router,
                     .counters = std::make_shared<RouterCounters>()};
-  if (!is_router(spec) || request.exchange.empty()) request.exchange = exchange.name;
+  if ((!is_router(spec) && !takes_extra_rules(spec.type)) || request.exchange.empty())
+    request.exchange = exchange.name;
   request.require_all = false;
   request.visited = nullptr;
-  const bool compares = has_topics(spec.type) || spec.type == ExchangeType::kDirect ||
-                        spec.type == ExchangeType::kHeaders || is_router(spec) ||
+  const bool compares = has_topics(spec.type) || takes_extra_rules(spec.type) || is_router(spec) ||
                         spec.type == ExchangeType::kRoutingSlip;
+  // Only the real router knows whose turn it is.
+  const bool shares = spec.router.conflict == config::Conflict::kShare;
+  if (shares) spec.router.conflict = config::Conflict::kAll;
   const std::vector<bool> wins = compares ? matching_bindings(spec, bindings, request, cost)
                                           : std::vector(bindings.size(), true);
   spec.router.conflict = config::RouterSettings().conflict;
@@ -94,9 +97,9 @@ std::vector<ExplainedBinding> explain_bindings(const ExchangeSpec& exchange,
       spec.router == exchange.router ? wins : matching_bindings(spec, bindings, request);
   std::vector<ExplainedBinding> all;
   for (std::size_t i = 0; i < bindings.size(); ++i) {
-    const Verdict verdict = wins[i] && reached(bindings[i]) ? Verdict::kTaken
-                            : holds[i] && !wins[i]          ? Verdict::kOutranked
-                                                            : Verdict::kMissed;
+    const Verdict verdict = wins[i] && reached(bindings[i])    ? Verdict::kTaken
+                            : holds[i] && (shares || !wins[i]) ? Verdict::kOutranked
+                                                               : Verdict::kMissed;
     all.push_back(
         {&bindings[i], verdict, holds[i] ? 0 : miss_distance(spec.type, bindings[i], request)});
   }

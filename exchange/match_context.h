@@ -26,6 +26,10 @@ struct MatchContext {
   MessageFields fields;
   config::rule::IndexSearch search;
   std::vector<const Recipient*> recipients;  // Those that the current router has chosen.
+  // For BindingRules.
+  DestinationCollector group_collector;
+  std::vector<QueueId> rule_groups;
+  BodyProblem body_problem = BodyProblem::kNone;  // See RouteOutcome.
   bool keys_only = false;       // the exchange that is asked now is to leave its rules aside
   bool took_slip_step = false;  // See RouteOutcome.
   // The rule that has cost the most so far.

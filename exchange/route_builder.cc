@@ -64,6 +64,7 @@ struct RouteBuilder::State {
   StringMap<QueueRecord*> queues;
   BindingIndex bindings;
   RuleRegister rules;
+  std::map<std::string, std::int64_t> ignored_rules;
   std::int64_t last_ordinal = 0;
 
   // As the next snapshot shows it.
@@ -81,6 +82,7 @@ struct RouteBuilder::State {
   // The exchange, to be changed: a copy if a snapshot shares it.
   Exchange& edit(const ExchangeRecord& record);
   BindingRecord* find_binding(const Binding& binding) const;
+  void count_binding(const BindingRecord& record, int change);
   void remove_binding(BindingRecord& record);
   // Removes every binding to it and adds those bindings to *removed.
   void remove_incoming(Endpoint& endpoint, std::vector<Binding>* removed);
@@ -124,14 +126,23 @@ BindingRecord* RouteBuilder::State::find_binding(const Binding& binding) const {
   return bindings.find({source, destination, binding.routing_key, binding.arguments});
 }
 
+void RouteBuilder::State::count_binding(const BindingRecord& record, int change) {
+  MqttFilters::count_binding(record, change, &tables);
+  if (record.has_extra_rule) tables.extra_rules += static_cast<std::size_t>(change);
+  if (!record.ignores_rule) return;
+  const auto at = ignored_rules.try_emplace(std::string(record.source->name.view())).first;
+  at->second += change;
+  if (at->second == 0) ignored_rules.erase(at);
+}
+
 void RouteBuilder::State::remove_binding(BindingRecord& record) {
   Exchange& exchange = edit(*record.source);
-  exchange.matcher->remove(bound_key(record));
+  exchange.remove_binding(bound_key(record), record.has_extra_rule);
   --(record.destination->destination.is_exchange() ? exchange.exchange_bindings
                                                    : exchange.queue_bindings);
   if (record.source->is_router) rules.remove(record);
   if (has_ambiguous_argument(record.arguments.view())) --record.source->ambiguous_bindings;
-  MqttFilters::count_binding(record, -1, &tables);
+  count_binding(record, -1);
   bindings.remove(record);
 }
 
@@ -151,7 +162,9 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
     const Exchange& now = **state_->tables.exchanges.find(record->slot());
     LEVERET_ASSERT(now.info.type == spec.type);
     if (!record->is_router && now.info.internal == spec.internal &&
-        now.delay_queue == spec.delay_queue && now.expected_discards == spec.expected_discards &&
+        now.decompresses == spec.router.decompresses &&
+        now.body_bytes_max == spec.router.body_bytes_max && now.delay_queue == spec.delay_queue &&
+        now.expected_discards == spec.expected_discards &&
         now.alternate.view() == spec.alternate_exchange.value_or(std::string())) {
       return;
     }
@@ -160,6 +173,7 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
     exchange.set_alternate(spec.alternate_exchange);
     exchange.delay_queue = spec.delay_queue;
     exchange.expected_discards = spec.expected_discards;
+    exchange.set_reading(spec.router);
     exchange.matcher->configure(spec);
     return;
   }
@@ -184,7 +198,7 @@ std::vector<Binding> RouteBuilder::remove_exchange(std::string_view name) {
     BindingRecord& binding = record->outgoing.front();
     removed.push_back(binding.to_binding());
     if (record->is_router) state_->rules.remove(binding);
-    MqttFilters::count_binding(binding, -1, &state_->tables);
+    state_->count_binding(binding, -1);
     state_->bindings.remove(binding);
   }
   state_->remove_incoming(*record, &removed);
@@ -216,9 +230,9 @@ void RouteBuilder::put_queue(std::string_view name, QueueId id, bool stores_all)
   for (const BindingRecord& binding : known->incoming) {
     BoundKey moved = bound_key(binding);
     moved.destination = Destination::queue(id);
-    Matcher& matcher = *state_->edit(*binding.source).matcher;
-    matcher.remove(bound_key(binding));
-    matcher.add(moved);
+    Exchange& source = state_->edit(*binding.source);
+    source.remove_binding(bound_key(binding), binding.has_extra_rule);
+    source.add_binding(moved, binding.has_extra_rule);
   }
   known->destination = Destination::queue(id);
 }
@@ -230,6 +244,7 @@ std::vector<Binding> RouteBuilder::remove_queue(std::string_view name) {
   QueueRecord* record = *found;
   state_->remove_incoming(*record, &removed);
   state_->tables.storing_queues.erase(record->destination.queue_id());
+  state_->tables.leaving_queues.erase(record->destination.queue_id());
   state_->tables.queues.erase(name);
   state_->queues.erase(name);
   delete record;
@@ -239,6 +254,12 @@ std::vector<Binding> RouteBuilder::remove_queue(std::string_view name) {
 
 std::optional<protocol::AmqpError> RouteBuilder::validate(ExchangeType source_type,
                                                           const Binding& binding) {
+  if (applies_extra_rule(source_type, binding)) {
+    const std::string rule = config::only_rule_of(protocol::FieldTable(binding.arguments));
+    config::RouterBinding ignored;
+    if (auto error = config::read_router_binding(protocol::FieldTable(rule), &ignored))
+      return error;
+  }
   const auto of_type = definition_of(source_type).validate;
   return of_type == nullptr ? std::nullopt : of_type(binding);
 }
@@ -255,9 +276,10 @@ bool RouteBuilder::bind(const Binding& binding) {
   reserve_ordinal(record.ordinal);
   if (source->is_router) state_->rules.add(record);
   if (has_ambiguous_argument(binding.arguments)) ++source->ambiguous_bindings;
-  MqttFilters::count_binding(record, +1, &state_->tables);
   Exchange& exchange = state_->edit(*source);
-  exchange.matcher->add(bound_key(record));
+  record.has_extra_rule = applies_extra_rule(exchange.routes_as, binding);
+  state_->count_binding(record, +1);
+  exchange.add_binding(bound_key(record), record.has_extra_rule);
   ++(binding.to_exchange ? exchange.exchange_bindings : exchange.queue_bindings);
   return true;
 }
@@ -349,6 +371,19 @@ void RouteBuilder::set_control_queues(std::vector<QueueId> queues) {
   std::sort(queues.begin(), queues.end());
   state_->tables.control_queues =
       queues.empty() ? nullptr : std::make_shared<const std::vector<QueueId>>(std::move(queues));
+  state_->changed = true;
+}
+
+const std::map<std::string, std::int64_t>& RouteBuilder::ignored_rules() const {
+  return state_->ignored_rules;
+}
+
+void RouteBuilder::set_leaving(QueueId id, bool is_leaving) {
+  if (is_leaving) {
+    state_->tables.leaving_queues.insert(id, [id] { return id; });
+  } else {
+    state_->tables.leaving_queues.erase(id);
+  }
   state_->changed = true;
 }
 

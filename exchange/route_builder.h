@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -81,7 +82,12 @@ class RouteBuilder {
   // Those whose time is up, for the caller to unbind, and when the next one's is; INT64_MAX: never.
   std::vector<Binding> expired(std::int64_t wall_ms) const;
   std::int64_t next_expiry_ms() const;
+  // The number of bindings with Binding::ignores_rule, by their source.
+  const std::map<std::string, std::int64_t>& ignored_rules() const;
+
   void set_control_queues(std::vector<QueueId> queues);
+  // See RouteTables::leaving_queues. remove_queue() ends that state too.
+  void set_leaving(QueueId id, bool is_leaving);
   void set_tracing(bool on);
   void set_discarded_queue(std::optional<QueueId> queue);
   // Returns true if that is a change.

@@ -14,7 +14,7 @@ struct RouteEvent {
   enum class Kind : std::uint8_t {
     kForwarded,  // It came from another exchange, by a binding or as its alternate exchange.
     kUnmatched,  // No binding matched, and there is no alternate exchange.
-    kFiltered,   // As kUnmatched, at an exchange whose purpose is to leave messages out.
+    kFiltered,   // As kUnmatched, at an exchange or a rule that is meant to leave messages out.
   };
 
   ExchangeSlot exchange;  // valid in the snapshot that has routed the message

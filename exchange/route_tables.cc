@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "exchange/content/binding_rules.h"
 #include "exchange/types/delayed.h"
 
 namespace leveret::exchange {
@@ -24,7 +25,9 @@ Exchange::Exchange(const ExchangeSpec& spec)
       history(spec.history),
       name(spec.name),
       is_filter(is_filter_type(routing_type(spec))),
+      routes_as(routing_type(spec)),
       expected_discards(spec.expected_discards) {
+  set_reading(spec.router);
   set_alternate(spec.alternate_exchange);
 }
 
@@ -33,13 +36,44 @@ Exchange::Exchange(const Exchange& other)
       info(other.info),
       alternate(other.alternate),
       matcher(other.matcher->clone()),
+      rules(other.rules ? std::make_unique<BindingRules>(*other.rules) : nullptr),
       delay_queue(other.delay_queue),
       history(other.history),
       name(other.name),
       is_filter(other.is_filter),
+      routes_as(other.routes_as),
+      decompresses(other.decompresses),
+      body_bytes_max(other.body_bytes_max),
+      wants_sample(other.wants_sample.load()),
       expected_discards(other.expected_discards),
       queue_bindings(other.queue_bindings),
       exchange_bindings(other.exchange_bindings) {}
+
+Exchange::~Exchange() = default;
+
+void Exchange::set_reading(const config::RouterSettings& settings) {
+  decompresses = settings.decompresses;
+  body_bytes_max = static_cast<std::uint32_t>(settings.body_bytes_max);
+  if (rules) rules->set_reading(settings);
+}
+
+void Exchange::add_binding(const BoundKey& binding, bool has_extra_rule) {
+  if (has_extra_rule || routes_as == ExchangeType::kRouter) wants_sample = true;
+  if (!has_extra_rule) return matcher->add(binding);
+  if (!rules) {
+    rules = std::make_unique<BindingRules>(
+        ExchangeSpec{.name = std::string(name.view()),
+                     .type = routes_as,
+                     .router = {.body_bytes_max = body_bytes_max, .decompresses = decompresses}});
+  }
+  rules->add(binding);
+}
+
+void Exchange::remove_binding(const BoundKey& binding, bool has_extra_rule) {
+  if (!has_extra_rule) return matcher->remove(binding);
+  rules->remove(binding);
+  if (rules->empty()) rules.reset();
+}
 
 void Exchange::set_alternate(const std::optional<std::string>& exchange) {
   alternate = SharedString(exchange.value_or(std::string()));
@@ -52,6 +86,12 @@ const Exchange* RouteTables::find_exchange(std::string_view name) const {
 
 bool RouteTables::is_control_queue(const QueueId& id) const {
   return control_queues && std::binary_search(control_queues->begin(), control_queues->end(), id);
+}
+
+bool RouteTables::are_all_leaving(const std::vector<QueueId>& ids) const {
+  return !leaving_queues.empty() && !ids.empty() &&
+         std::ranges::all_of(
+             ids, [this](const QueueId& id) { return leaving_queues.find(id) != nullptr; });
 }
 
 bool RouteTables::any_stores_all(const std::vector<QueueId>& ids) const {

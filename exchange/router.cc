@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/model/router_binding.h"
+#include "exchange/content/binding_rules.h"
 #include "exchange/match_context.h"
 #include "exchange/types/delayed.h"
 #include "exchange/types/slip_headers.h"
@@ -45,18 +46,20 @@ RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& reques
     const std::size_t given_before = context.found.given();
     exchange.matcher->match(request, context);
     context.keys_only = false;
+    const bool has_met_rule = exchange.rules && exchange.rules->match(request, context);
     if (context.fields.budget().exceeded()) break;
-    if (exchange.matcher->looks_beyond_keys()) outcome.cacheable = false;
+    if (has_met_rule || exchange.matcher->looks_beyond_keys()) outcome.cacheable = false;
     if (exchange.info.follows_slip && request.slips_use_alternate)
       visit_alternate(tables, exchange, context);
     // A destination that other exchanges gave already counts: the bindings took the message.
     if (context.found.given() != given_before || alternates == Alternates::kIgnored) continue;
     if (visit_alternate(tables, exchange, context)) continue;
     using enum RouteEvent::Kind;
-    context.found.note({*slot, exchange.is_filter ? kFiltered : kUnmatched});
+    context.found.note({*slot, exchange.is_filter || has_met_rule ? kFiltered : kUnmatched});
     if (!request.probe) exchange.matcher->note_unroutable();
   }
   outcome.took_slip_step = std::exchange(context.took_slip_step, false);
+  outcome.body_problem = std::exchange(context.body_problem, BodyProblem::kNone);
   return outcome;
 }
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "config/rule/work_budget.h"
+#include "exchange/content/body_problem.h"
 #include "exchange/route_event.h"
 #include "exchange/route_snapshot.h"
 #include "protocol/field_table.h"
@@ -90,6 +91,8 @@ struct RouteOutcome {
   bool took_slip_step = false;
   // One of the queues is a router's control queue.
   bool to_control_queue = false;
+  // Why a rule could not read the body, at an exchange where no rule has matched.
+  BodyProblem body_problem = BodyProblem::kNone;
 };
 
 // Finds the queues a message goes to: bindings, exchange-to-exchange bindings, alternate exchanges.

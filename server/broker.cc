@@ -24,7 +24,10 @@
 #include "server/core/control/load.h"
 #include "server/core/control/non_durable.h"
 #include "server/core/control/queue_deletion.h"
+#include "server/core/control/rule_format.h"
+#include "server/core/control/rule_warnings.h"
 #include "server/core/control/tails.h"
+#include "server/core/control/topic_subscriptions.h"
 #include "server/core/control/waiting_queues.h"
 #include "server/core/counters/discard_budget.h"
 #include "server/core/credentials/certificate_renewal.h"
@@ -86,7 +89,12 @@ std::string password_mechanisms(const config::LoginMethods& methods) {
 void add_parts(Loop& loop, RunningStore& store, const std::shared_ptr<GatherUsage>& gather_usage,
                const std::string& node, bool is_clustered) {
   add_stream_part(loop, store.streams());
-  loop.add_part<LoopRoutes>(loop, node);
+  loop.add_part<LoopRoutes>(loop, node)
+      .on_sample([&loop](const std::string& vhost, const std::string& source,
+                         const queue::MessageRef& sample) {
+        send_to_control(
+            loop, [=](Control& control) { log_rule_advice(control, vhost, source, *sample); });
+      });
   loop.add_part<Paging>(loop);
   loop.add_part<HomeQueues>(loop, [&loop](const QueueIdentity& queue, bool expired) {
     send_to_control(loop, [queue, expired](Control& control) {
@@ -203,6 +211,9 @@ FilePlan Broker::load(config::StoredDefinitions& stored) {
   if (const auto& events = configuration_.settings.event_exchange; events.enabled)
     control().event_vhost = events.vhost;
   control().stores_non_durable = in_cluster();
+  control().rule_format.raise = [this] {
+    return store_->store().journal().allow_format(queue::store::kRuleFormat, /*is_urgent=*/true);
+  };
   forget_unused_discarded_queues(control(), configuration_.definitions, store_->store(), &stored);
   const Backlogs backlogs = stored_backlogs(stored, *store_);
   suspend_stored_limits(control(), stored, last, configuration_);
@@ -251,6 +262,7 @@ void Broker::start() {
   apply(plan);
   if (!control().event_vhost.empty())
     lifecycle_events(control_loop()).subscribe(std::make_unique<EventExchange>(control()));
+  if (has_subscription_routers(control())) request_rule_format(control());
   control().watcher->finish_turn();
   control().turn.commit_start();
   database_->start([this](const std::string& error) {

@@ -114,6 +114,8 @@ struct BindingDefinition {
   // Of one that is stored; see exchange::Binding.
   std::int64_t ordinal = 0;
   std::int64_t expires_at_ms = 0;
+  // Only the bindings of routers expire. In other rows, this time says that x-rule is in effect.
+  static constexpr std::int64_t kAppliesRule = -1;
 };
 
 enum class ApplyTo : std::uint8_t {

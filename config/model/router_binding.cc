@@ -6,6 +6,19 @@
 
 namespace leveret::config {
 
+bool takes_extra_rules(std::string_view type) {
+  return type == "direct" || type == "fanout" || type == "topic" || type == "headers";
+}
+
+bool has_extra_rule(std::string_view type, protocol::FieldTable arguments) {
+  return arguments.find(kRuleArgument) && takes_extra_rules(type) &&
+         (type != "headers" || !arguments.string_or("x-match").ends_with("-with-x"));
+}
+
+std::string only_rule_of(protocol::FieldTable arguments) {
+  return protocol::FieldTableBuilder().value(kRuleArgument, arguments.get(kRuleArgument)).take();
+}
+
 std::optional<protocol::AmqpError> read_router_binding(protocol::FieldTable arguments,
                                                        RouterBinding* binding) {
   const auto refused = [](const std::string& text) {

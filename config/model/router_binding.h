@@ -19,6 +19,13 @@ struct RouterBinding {
   std::int64_t priority = 0;
 };
 
+// Whether x-rule is a second condition of the bindings of this exchange type.
+bool takes_extra_rules(std::string_view type);
+// Whether a binding has such a rule. With all-with-x or any-with-x, x-rule is the name of a header.
+bool has_extra_rule(std::string_view type, protocol::FieldTable arguments);
+// A table with x-rule alone. Only routers know x-priority.
+std::string only_rule_of(protocol::FieldTable arguments);
+
 // A rule that does not parse gives error 406, with the column and what was expected there.
 std::optional<protocol::AmqpError> read_router_binding(protocol::FieldTable arguments,
                                                        RouterBinding* binding);

@@ -7,7 +7,8 @@
 namespace leveret::config {
 namespace {
 
-constexpr auto kConflicts = std::to_array<std::string_view>({"all", "first", "last", "reject"});
+constexpr auto kConflicts =
+    std::to_array<std::string_view>({"all", "first", "last", "reject", "share", "latest"});
 // Each event loop keeps buffers of several times the size of the largest body that it has examined.
 constexpr std::int64_t kExaminedBodyMax = 16 << 20;
 
@@ -23,7 +24,7 @@ const char* set_router_key(std::string_view key, const protocol::FieldValue& val
   const std::optional<std::string_view> text = value.string();
   if (key == "x-conflict") {
     const auto* found = std::find(kConflicts.begin(), kConflicts.end(), text);
-    if (found == kConflicts.end()) return "all, first, last or reject";
+    if (found == kConflicts.end()) return "all, first, last, latest, share or reject";
     settings->conflict = static_cast<Conflict>(found - kConflicts.begin());
   } else if (key == "x-control-queue") {
     if (!is_name(text) || text->empty() || text->starts_with("amq.")) {

@@ -17,16 +17,21 @@ enum class Conflict : std::uint8_t {
   kFirst,   // the highest priority, then the oldest
   kLast,    // the newest
   kReject,  // all, but no two destinations can be bound with one rule
+  kShare,   // those with the highest priority in turn
+  kLatest,  // as kLast, and a repeated binding counts as new
 };
 
-// The settings of an x-router exchange, from its arguments and policies.
+inline constexpr std::uint64_t kExaminedBodyDefault = 1U << 20;
+
+// The settings of an x-router exchange, from its arguments and policies. The last two also apply to
+// the rules of other exchanges.
 struct RouterSettings {
   Conflict conflict = Conflict::kAll;
   std::string control_queue = {};  // empty: none
   bool declares_queues = false;
   std::optional<std::string> announce_exchange = {};
-  std::uint64_t body_bytes_max = 1u << 20;  // a larger body is NULL to rules
-  bool decompresses = false;                // Rules see a gzip or deflate body decompressed.
+  std::uint64_t body_bytes_max = kExaminedBodyDefault;  // a larger body is NULL to rules
+  bool decompresses = false;  // Rules see a gzip or deflate body decompressed.
 
   bool operator==(const RouterSettings&) const = default;
 };

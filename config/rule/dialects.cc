@@ -123,8 +123,7 @@ std::optional<Field> jms_field(std::string name) {
 std::optional<Value> number_literal(Dialect dialect, std::string_view text) {
   if (dialect == Dialect::kJms) return java_literal(leveret::lower_case(text));
   if (const auto whole = whole_number<std::int64_t>(text)) return Value::of_integer(*whole);
-  if (const auto large = whole_number<std::uint64_t>(text); large && dialect == Dialect::kAmqpSql)
-    return Value::of_unsigned(*large);
+  if (const Value large = Value::of_digits(text); large.is_number()) return large;
   return real_literal<double>(text);
 }
 

@@ -1,11 +1,16 @@
 #include "config/rule/evaluate.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <cmath>
 #include <utility>
 
+#include "config/rule/addresses.h"
 #include "config/rule/like.h"
+#include "config/rule/linear_regex.h"
 #include "config/rule/text_functions.h"
+#include "config/rule/unpack.h"
 
 namespace leveret::config::rule {
 namespace {
@@ -21,6 +26,7 @@ Truth known(bool value) {
 constexpr std::uint64_t kNodeWork = 8;
 constexpr std::uint64_t kComparedBytesPerUnit = 16;
 constexpr std::uint64_t kConvertedByteWork = 2;
+constexpr std::uint64_t kShortParseWork = 64;  // an address or a time
 
 Truth truth_of_order(Operator op, std::partial_ordering order) {
   switch (op) {
@@ -43,12 +49,10 @@ Truth truth_of_order(Operator op, std::partial_ordering order) {
 [[gnu::noinline]] Truth compared_in_dialect(Dialect dialect, Operator op, const Value& a,
                                             const Value& b) {
   if (a.kind == Value::Kind::kNull || b.kind == Value::Kind::kNull) return Truth::kUnknown;
-  std::partial_ordering order = compare(a, b);
+  const std::partial_ordering order = compare(a, b);
   if (order == std::partial_ordering::unordered)
     return known(dialect == Dialect::kAmqpSql && op == Operator::kNotEqual);
   if (a.kind == Value::Kind::kBoolean && op > Operator::kNotEqual) return Truth::kFalse;
-  // See Value::of_unsigned().
-  if (std::is_eq(order) && a.kind == b.kind) order = a.integer <=> b.integer;
   return truth_of_order(op, order);
 }
 
@@ -59,6 +63,43 @@ Truth compared(Dialect dialect, Operator op, const Value& a, const Value& b, Wor
   if (dialect != Dialect::kNative) return compared_in_dialect(dialect, op, a, b);
   const std::partial_ordering order = compare(a, b);
   return order == std::partial_ordering::unordered ? Truth::kUnknown : truth_of_order(op, order);
+}
+
+// For integers of which at least one has more than 64 bits. NULL: the result is not exact.
+[[gnu::noinline]] Value calculate_wide(Operator op, const Value& a, const Value& b) {
+  const auto is_whole = [](const Value& it) {
+    return it.kind == Value::Kind::kInteger || it.is_wide();
+  };
+  if (!is_whole(a) || !is_whole(b)) return {};
+  if (op == Operator::kAdd) return Value::of_wide(a.wide() + b.wide());
+  if (op == Operator::kSubtract) return Value::of_wide(a.wide() - b.wide());
+  if (op == Operator::kMultiply)
+    return std::abs(a.real * b.real) < 0x1p120 ? Value::of_wide(a.wide() * b.wide()) : Value{};
+  if (b.wide() == 0) return {};
+  const WideInteger rest = a.wide() % b.wide();
+  if (op == Operator::kRemainder) return Value::of_wide(rest);
+  return rest == 0 ? Value::of_wide(a.wide() / b.wide()) : Value{};
+}
+
+Value absolute(const Value& value) {
+  if (value.kind == Value::Kind::kInteger || value.is_wide())
+    return value.real < 0 ? Value::of_wide(-value.wide()) : value;
+  return value.is_number() ? Value::of_real(std::abs(value.real)) : Value{};
+}
+
+// For offsets and lengths. The result is small enough for sums.
+std::optional<std::int64_t> position_in(const Value& value) {
+  if (!value.is_number() || value.real != std::trunc(value.real)) return std::nullopt;
+  return static_cast<std::int64_t>(std::clamp(value.real, -0x1p53, 0x1p53));
+}
+
+Truth are_distinct(const Value& a, const Value& b, WorkBudget& budget) {
+  if (a.kind != b.kind && !(a.is_number() && b.is_number())) return Truth::kTrue;
+  // A rule that looks for changes must not miss one in an array or an object.
+  if (a.kind == Value::Kind::kOpaque) return Truth::kTrue;
+  return a.kind == Value::Kind::kNull
+             ? Truth::kFalse
+             : compared(Dialect::kNative, Operator::kNotEqual, a, b, budget);
 }
 
 // Integer arithmetic is exact while the result is an integer of 64 bits. Otherwise it uses doubles.
@@ -124,7 +165,7 @@ class Evaluation {
       const Truth truth = truth_of(part.operands[0]);
       return truth == Truth::kUnknown ? truth : known(truth == Truth::kFalse);
     }
-    if (part.op == Operator::kAny) return any_element(part.operands[0], *part.operands[1].field);
+    if (part.op == Operator::kAny) return any_element(part);
     if (part.op >= Operator::kEqual) return predicate(part);
     const Value value = value_of(part);
     return value.kind == Value::Kind::kBoolean ? known(value.integer != 0) : Truth::kUnknown;
@@ -138,13 +179,15 @@ class Evaluation {
  private:
   Value value_of(const Expression& part) {
     if (!budget_.spend(kNodeWork)) return {};
-    if (part.op == Operator::kField) return message_.get(*part.field);
+    if (part.op == Operator::kField)
+      return part.variable == 0 ? message_.get(*part.field) : member_of_variable(part);
     if (part.op == Operator::kConstant) return part.constant;
     if (part.op == Operator::kElement) return element_;
     if (part.op <= Operator::kRemainder) return arithmetic(part);
     if (part.op == Operator::kLength) return length_of(part.operands[0]);
     if (part.op == Operator::kToNumber) return to_number(part.operands[0]);
-    if (part.op <= Operator::kUpper) return with_changed_case(part);
+    if (part.op == Operator::kLower || part.op == Operator::kUpper) return with_changed_case(part);
+    if (part.op < Operator::kEqual) return other_function(part);
     const Truth truth = truth_of(part);
     return truth == Truth::kUnknown ? Value{} : Value::of_boolean(truth == Truth::kTrue);
   }
@@ -155,6 +198,9 @@ class Evaluation {
     if (mismatches_ != nullptr) check_types(part.operands[0], a, part.operands[1], b);
     if (part.op >= Operator::kDivide && part.dialect != Dialect::kNative)
       return divide_in_dialect(part, a, b, budget_);
+    if (a.is_wide() || b.is_wide()) {
+      if (const Value exact = calculate_wide(part.op, a, b); exact.is_number()) return exact;
+    }
     return part.op == Operator::kRemainder ? remainder_of(a, b, budget_) : calculate(part.op, a, b);
   }
 
@@ -186,6 +232,58 @@ class Evaluation {
     return Value::of_text({out, size});
   }
 
+  // Text in the result lives until the caller's TextStack::Scope ends.
+  [[gnu::noinline]] Value other_function(const Expression& call) {
+    const Value value = value_of(call.operands[0]);
+    if (call.op == Operator::kAbsolute) return absolute(value);
+    if (call.op == Operator::kToTimestamp && value.is_number()) return value;
+    if (value.kind != Value::Kind::kText) return {};
+    if (call.op == Operator::kSubstring) return substring(call, value.text);
+    if (call.op == Operator::kUnpack) return unpack(call, value.text);
+    budget_.spend(kShortParseWork);
+    if (call.op == Operator::kToTimestamp) return timestamp_in(value.text);
+    char* key = message_.texts().push(kAddressKeyBytes);
+    return write_address_key(value.text, key) ? Value::of_text({key, kAddressKeyBytes}) : Value{};
+  }
+
+  // As in SQL, the positions before the first character count for the length.
+  Value substring(const Expression& call, std::string_view text) {
+    const auto start = position_in(value_of(call.operands[1]));
+    const bool has_length = call.operands.size() > 2;
+    const auto length = has_length ? position_in(value_of(call.operands[2])) : 0;
+    if (!start || !length || *length < 0) return {};
+    const auto bytes_of = [&](std::int64_t characters) {
+      const std::size_t bytes =
+          characters > 0 ? size_of_characters(text, static_cast<std::uint64_t>(characters)) : 0;
+      budget_.spend(bytes * kConvertedByteWork);
+      return bytes;
+    };
+    if (has_length) text = text.substr(0, bytes_of(*start + *length - 1));
+    return Value::of_text(text.substr(bytes_of(*start - 1)));
+  }
+
+  Value unpack(const Expression& call, std::string_view bytes) {
+    const std::int64_t offset = position_in(value_of(call.operands[1])).value_or(-1);
+    if (offset < 0 || offset > std::ssize(bytes)) return {};
+    const auto format = std::bit_cast<PackedFormat>(call.operands[2].constant.integer);
+    const Value value = format.read(bytes.substr(static_cast<std::size_t>(offset)));
+    budget_.spend(value.text.size() / kComparedBytesPerUnit);
+    return value;
+  }
+
+  // The indexes of those values of a field that belong to the current element of its variable.
+  std::pair<std::size_t, std::size_t> range_in(const Elements& all, const Expression& field) const {
+    if (field.variable == 0) return {0, all.size};
+    const std::size_t element = positions_[field.variable];
+    return {all.start_of(element), all.start_of(element + 1)};
+  }
+
+  [[gnu::noinline]] Value member_of_variable(const Expression& field) {
+    const Elements all = message_.get_each(*field.field);
+    const auto [first, end] = range_in(all, field);
+    return first < end ? all[first] : Value{};
+  }
+
   Truth junction(const Expression& part, bool deciding) {
     Truth result = known(!deciding);
     for (const Expression& operand : part.operands) {
@@ -196,15 +294,18 @@ class Evaluation {
     return result;
   }
 
-  Truth any_element(const Expression& condition, const Field& list) {
+  Truth any_element(const Expression& any) {
+    const Field& list = *any.operands[1].field;
     const Elements elements = message_.get_each(list);
     const Value outer_element = element_;
     const Field* outer_list = std::exchange(list_, &list);
     Truth result = Truth::kFalse;
-    for (std::size_t i = 0; i < elements.size && result != Truth::kTrue && !budget_.exceeded();
-         ++i) {
+    for (auto [i, end] = range_in(elements, any.operands[1]);
+         i < end && result != Truth::kTrue && !budget_.exceeded(); ++i) {
       element_ = elements[i];
-      result = std::max(result, truth_of(condition));
+      positions_[any.variable] = static_cast<std::uint32_t>(i);
+      const bool lacks_array = any.variable != 0 && !element_.exists() && budget_.spend(kNodeWork);
+      result = std::max(result, lacks_array ? Truth::kUnknown : truth_of(any.operands[0]));
     }
     element_ = outer_element;
     list_ = outer_list;
@@ -225,6 +326,13 @@ class Evaluation {
     switch (part.op) {
       case Operator::kIsNull:
         return known(value.kind == Value::Kind::kNull);
+      case Operator::kExists:
+        return known(value.exists());
+      case Operator::kIsDistinct:
+        return are_distinct(value, value_of(part.operands[1]), budget_);
+      case Operator::kRegex:
+        return value.kind == Value::Kind::kText ? known(part.regex().occurs_in(value.text, budget_))
+                                                : Truth::kUnknown;
       case Operator::kBetween:
         return std::min(with_operand(Operator::kGreaterOrEqual, 1),
                         with_operand(Operator::kLessOrEqual, 2));
@@ -264,6 +372,8 @@ class Evaluation {
   // The field of the innermost kAny, and its value that is being tested.
   const Field* list_ = nullptr;
   Value element_;
+  // For each variable, the index of its element among all values of its field.
+  std::array<std::uint32_t, kVariablesMax + 1> positions_{};
 };
 
 }  // namespace

@@ -10,14 +10,39 @@
 
 namespace leveret::config::rule {
 
+// Where the values of fields with [*] are collected.
+struct ElementStorage {
+  std::vector<Value> values;
+  // For a field that starts from a variable: where the values of each of its elements begin.
+  std::vector<std::size_t> starts;
+
+  // A walk calls enter() after each [*], and add() where it ends. `left` is the number of steps of
+  // the path that it has not taken.
+  void enter(const Field& field, std::size_t left) {
+    if (field.variable_steps != 0 && field.variable_steps + left == field.path.size())
+      starts.push_back(values.size());
+  }
+  void add(const Field& field, std::size_t left, const Value& value) {
+    // The path has ended before the variable, whose own field therefore has one value here too.
+    if (field.variable_steps + left > field.path.size()) starts.push_back(values.size());
+    values.push_back(value);
+  }
+};
+
 // The values of a field with [*]. They stay valid until the next message. This is not a span,
 // because the storage grows when another field is read.
 struct Elements {
-  const std::vector<Value>* storage = nullptr;
+  const ElementStorage* storage = nullptr;
   std::size_t first = 0;
   std::size_t size = 0;
+  std::size_t first_start = 0;
+  std::size_t start_count = 0;
 
-  Value operator[](std::size_t i) const { return (*storage)[first + i]; }
+  Value operator[](std::size_t i) const { return storage->values[first + i]; }
+  // The index of the first value that belongs to this element of the field's variable.
+  std::size_t start_of(std::size_t element) const {
+    return element < start_count ? storage->starts[first_start + element] - first : size;
+  }
 };
 
 // Picks members of a table or a JSON object by their names.

@@ -190,6 +190,21 @@ std::string_view like_suffix(std::string_view compiled) {
   return compiled.substr(std::max(compiled.rfind(kAny) + 1, compiled.rfind(kOne) + 1));
 }
 
+std::vector<std::string_view> like_inner_words(std::string_view compiled) {
+  std::vector<std::string_view> words;
+  compiled.remove_prefix(like_prefix(compiled).size());
+  while (!compiled.empty()) {
+    const std::string_view word = like_prefix(compiled.substr(1));
+    compiled.remove_prefix(1 + word.size());
+    if (!word.empty() && !compiled.empty()) words.push_back(word);
+  }
+  return words;
+}
+
+bool contains_word(std::string_view text, std::string_view word, WorkBudget& budget) {
+  return take_through(word, &text, budget);
+}
+
 // The first and the last part have fixed positions. For each part between them, the earliest match
 // leaves the most text to the others, so no backtracking is needed.
 bool like_matches(std::string_view compiled, std::string_view text, WorkBudget& budget) {

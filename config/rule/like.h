@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "config/rule/work_budget.h"
 
@@ -24,6 +25,12 @@ bool like_is_searchable(std::string_view compiled);
 std::string_view like_prefix(std::string_view compiled);
 // Returns the literal suffix that every matching text ends with.
 std::string_view like_suffix(std::string_view compiled);
+
+// Returns the literal parts that have a wildcard on both sides.
+std::vector<std::string_view> like_inner_words(std::string_view compiled);
+// As like_matches() for %word%. REQUIRES: like_inner_words() has returned the word, or a longer
+// one.
+bool contains_word(std::string_view text, std::string_view word, WorkBudget& budget);
 
 // Runs in time linear in the text, and allocates nothing. If the text is not UTF-8, the number of
 // bytes that _ matches is unspecified.

@@ -1,12 +1,19 @@
 #include "config/rule/parser.h"
 
 #include <algorithm>
+#include <bit>
 #include <span>
 #include <utility>
 
+#include "config/rule/addresses.h"
 #include "config/rule/dialects.h"
+#include "config/rule/expression_parts.h"
 #include "config/rule/lexer.h"
 #include "config/rule/like.h"
+#include "config/rule/linear_regex.h"
+#include "config/rule/text_functions.h"
+#include "config/rule/token_reader.h"
+#include "config/rule/unpack.h"
 #include "protocol/base/words.h"
 #include "protocol/utf8.h"
 
@@ -24,87 +31,11 @@ constexpr auto kComparisons = std::to_array<Spelling>({{"=", Operator::kEqual},
 constexpr auto kSums = std::to_array<Spelling>({{"+", Operator::kAdd}, {"-", Operator::kSubtract}});
 constexpr auto kProducts = std::to_array<Spelling>(
     {{"*", Operator::kMultiply}, {"/", Operator::kDivide}, {"%", Operator::kRemainder}});
-constexpr auto kFunctions = std::to_array<Spelling>({{"LOWER", Operator::kLower},
-                                                     {"UPPER", Operator::kUpper},
-                                                     {"LENGTH", Operator::kLength},
-                                                     {"CAST", Operator::kToNumber}});
-// Operators of other languages, each with the one that rules use instead.
-constexpr auto kForeignOperators = std::to_array<std::pair<std::string_view, std::string_view>>(
-    {{"==", "="}, {"===", "="}, {"!==", "<>"}, {"&&", "AND"}, {"||", "OR"}, {"!", "NOT"}});
+// For all regular expressions of a rule together. This limits the time that parsing takes.
+constexpr std::uint64_t kRegexSizeMax = 50000;
+
 constexpr const char* kTooDeep = "a depth of at most 64 levels";
 constexpr const char* kListExpected = "a list in parentheses, or a header or JSON field";
-
-Expression constant(const Value& value) {
-  Expression result;
-  result.constant = value;
-  return result;
-}
-
-Expression text_constant(std::string text) {
-  Expression result;
-  result.text = std::make_unique<const std::string>(std::move(text));
-  result.constant = Value::of_text(*result.text);
-  return result;
-}
-
-bool may_be_anything(const Expression& part) {
-  return part.op == Operator::kField ||
-         (part.op == Operator::kConstant && part.constant.kind == Value::Kind::kNull);
-}
-
-bool may_be_condition(const Expression& part) {
-  return may_be_anything(part) || part.op >= Operator::kEqual ||
-         part.constant.kind == Value::Kind::kBoolean;
-}
-
-bool may_be_number(const Expression& part) {
-  return may_be_anything(part) || part.constant.is_number() ||
-         (part.op >= Operator::kAdd && part.op <= Operator::kToNumber);
-}
-
-bool may_be_text(const Expression& part) {
-  return may_be_anything(part) || part.constant.kind == Value::Kind::kText ||
-         part.op == Operator::kLower || part.op == Operator::kUpper;
-}
-
-bool may_have_path(const Field& field) {
-  return field.kind == Field::Kind::kHeader || field.kind == Field::Kind::kNestedHeader ||
-         field.kind == Field::Kind::kBody || field.kind == Field::Kind::kJson;
-}
-
-// REQUIRES: may_have_path(*field).
-void add_step(Field* field, Field::Step step) {
-  if (field->kind == Field::Kind::kHeader) {
-    field->kind = Field::Kind::kNestedHeader;
-    add_step(field, std::exchange(field->name, "header"));
-  }
-  if (field->kind == Field::Kind::kBody) field->kind = Field::Kind::kJson;
-  if (const auto* member = std::get_if<std::string>(&step)) {
-    field->name += "." + std::to_string(member->size()) + ":" + *member;
-  } else if (const auto* index = std::get_if<std::size_t>(&step)) {
-    field->name += "[" + std::to_string(*index);
-  } else {
-    field->name += std::get<Field::Each>(step).or_self ? "[?" : "[*";
-    field->has_each = true;
-  }
-  field->path.push_back(std::move(step));
-}
-
-Expression field_expression(Field field) {
-  field.hash = std::hash<std::string>()(field.name);
-  Expression result;
-  result.op = Operator::kField;
-  result.field = std::make_shared<const Field>(std::move(field));
-  return result;
-}
-
-// Makes the field report the size of an array. Other fields do not pay for the counting.
-Expression with_counted_elements(Field field) {
-  field.counts_elements = true;
-  // Values are cached by name.
-  if (!field.path.empty()) field.name += "#";
-  return field_expression(std::move(field));
-}
 
 void set_dialect(Expression* part, Dialect dialect) {
   part->dialect = dialect;
@@ -112,11 +43,9 @@ void set_dialect(Expression* part, Dialect dialect) {
 }
 
 // A recursive descent parser. After the first error every token is kEnd, so all levels return.
-class Parser {
+class Parser : private TokenReader {
  public:
-  Parser(std::string_view text, Dialect dialect) : dialect_(dialect), text_(text), rest_(text) {
-    advance();
-  }
+  Parser(std::string_view text, Dialect dialect) : TokenReader(text, dialect) {}
 
   std::optional<Expression> parse(std::string* error) {
     Expression rule = as_condition(disjunction());
@@ -134,45 +63,11 @@ class Parser {
   // RabbitMQ accepts an operand of the wrong type. The result is then unknown.
   bool checks_types() const { return dialect_ != Dialect::kAmqpSql; }
 
-  Token advance() {
-    const Token taken = std::exchange(token_, take_token(&rest_, dialect_));
-    if (token_.kind == Token::Kind::kUnclosed) fail("a closing quote");
-    for (const auto& [foreign, own] : kForeignOperators) {
-      if (token_.text == foreign) fail("the operator " + std::string(own));
-    }
-    taken_ = taken;
-    return taken;
-  }
-
-  bool take(std::string_view wanted) {
-    const bool there = token_.is(wanted);
-    if (there) advance();
-    return there;
-  }
-
   std::optional<Operator> take_operator(std::span<const Spelling> spellings) {
     for (const auto& [text, op] : spellings) {
       if (take(text)) return op;
     }
     return std::nullopt;
-  }
-
-  void expect(std::string_view wanted) {
-    if (!take(wanted)) fail("'" + std::string(wanted) + "'");
-  }
-
-  void fail(const std::string& expected) { fail_at(token_, expected); }
-
-  void fail_at(const Token& at, const std::string& expected) {
-    if (!error_.empty()) return;
-    constexpr std::size_t kShownMax = 30;
-    const auto column =
-        1 + std::count_if(text_.data(), at.text.data(), [](char c) { return (c & 0xC0) != 0x80; });
-    const std::string shown(at.text.substr(0, protocol::utf8_cut(at.text, kShownMax)));
-    error_ = "column " + std::to_string(column) + ": expected " + expected + ", found " +
-             (shown.empty() ? "the end" : shown);
-    rest_ = {};
-    token_ = {};
   }
 
   void append(Expression* to, Expression operand) {
@@ -210,7 +105,7 @@ class Parser {
   void extract_list(Expression* part, std::optional<Expression>* list) {
     if (part->op >= Operator::kEqual) return;
     for (Expression& operand : part->operands) extract_list(&operand, list);
-    if (!part->field || !part->field->has_each) return;
+    if (!part->field || !has_many_values(*part->field)) return;
     if (*list) fail_at(last_list_, "at most one array in a comparison");
     *list = std::exchange(*part, make(Operator::kElement));
   }
@@ -220,8 +115,36 @@ class Parser {
     return make(Operator::kAny, std::move(condition), std::move(*list));
   }
 
+  // As in SQL, a text that is compared with a time is a time too.
+  void read_times(std::vector<Expression>* sides) {
+    if (std::ranges::count(*sides, Operator::kToTimestamp, &Expression::op) == 0) return;
+    for (Expression& side : *sides) {
+      if (side.constant.kind != Value::Kind::kText) continue;
+      side = constant(timestamp_in(side.constant.text));
+      if (!side.constant.is_number()) fail_at(last_text_, "a time such as '2026-01-05T10:00:00Z'");
+    }
+  }
+
+  // Parses a field that is an array, and returns it with [*].
+  Expression elements(const char* expected) {
+    const Token begin = token_;
+    if (token_.is_keyword()) fail(expected);
+    const Expression array = field(expected);
+    Field list = *array.field;
+    if (may_have_path(list)) {
+      // In `x IN items[*].sku`, the values of the field are the list, unless they are arrays too.
+      if (!has_many_values(list)) list.spelling += "[*]";
+      add_step(&list, Field::Each{.or_self = has_many_values(list)});
+    } else {
+      fail_at(begin, expected);
+    }
+    last_list_ = begin;
+    return field_expression(std::move(list), array.variable);
+  }
+
   // With [*], the negation applies to each element: a[*] NOT LIKE 'x%' is true if any is not.
   Expression finish_predicate(Expression test, bool negated) {
+    if (test.op != Operator::kLike) read_times(&test.operands);
     std::optional<Expression> list;
     for (Expression& operand : test.operands) extract_list(&operand, &list);
     if (negated) test = make(Operator::kNot, std::move(test));
@@ -230,19 +153,8 @@ class Parser {
 
   // Parses the field after IN. `x IN list` means `list[*] = x`, and NOT IN negates all of that.
   Expression membership(Expression wanted, bool negated) {
-    const Token begin = token_;
-    if (token_.is_keyword()) fail(kListExpected);
-    Field list = field(kListExpected);
-    if (!may_have_path(list)) {
-      fail_at(begin, kListExpected);
-      return wanted;
-    }
-    // In `x IN items[*].sku`, the values of the field are the list, unless they are arrays too.
-    if (!list.has_each) list.spelling += "[*]";
-    add_step(&list, Field::Each{.or_self = list.has_each});
-    last_list_ = begin;
-    Expression any = finish_predicate(
-        make(Operator::kEqual, field_expression(std::move(list)), std::move(wanted)), false);
+    Expression any =
+        finish_predicate(make(Operator::kEqual, elements(kListExpected), std::move(wanted)), false);
     if (negated) return make(Operator::kNot, std::move(any));
     return any;
   }
@@ -280,7 +192,10 @@ class Parser {
     }
     const bool is = take("IS");
     const bool negated = take("NOT");
-    if (is) {
+    if (is && is_native() && take("DISTINCT")) {
+      expect("FROM");
+      result = make(Operator::kIsDistinct, std::move(result), sum());
+    } else if (is) {
       expect("NULL");
       result = make(Operator::kIsNull, std::move(result));
     } else if (take("BETWEEN")) {
@@ -303,6 +218,7 @@ class Parser {
   }
 
   std::string text() {
+    last_text_ = token_;
     if (token_.kind == Token::Kind::kText) return advance().unquoted();
     fail("text in single quotes");
     return {};
@@ -375,29 +291,145 @@ class Parser {
     // Only the parenthesis makes a name a function, so a header can be called length.
     std::string_view ahead = rest_;
     if (token_.kind == Token::Kind::kWord && take_token(&ahead).is("(")) return call();
-    return field_expression(field("a value"));
+    return field("a value");
   }
 
   Expression call() {
-    const auto op = take_operator(kFunctions);
-    if (!op) {
-      fail("one of the functions LOWER, UPPER, LENGTH and CAST");
+    static constexpr auto kFunctions =
+        std::to_array<std::pair<std::string_view, Level>>({{"ABS", &Parser::absolute},
+                                                           {"ANY", &Parser::any},
+                                                           {"CAST", &Parser::cast},
+                                                           {"EXISTS", &Parser::exists},
+                                                           {"IN_CIDR", &Parser::in_network},
+                                                           {"LENGTH", &Parser::length},
+                                                           {"LOWER", &Parser::lower},
+                                                           {"REGEXP_LIKE", &Parser::regex},
+                                                           {"SUBSTRING", &Parser::substring},
+                                                           {"UNPACK", &Parser::unpack},
+                                                           {"UPPER", &Parser::upper}});
+    for (const auto& [function, arguments] : kFunctions) {
+      if (!take(function)) continue;
+      expect("(");
+      Expression result = nested(arguments);
+      expect(")");
+      return result;
+    }
+    std::string names;
+    for (const auto& function : kFunctions)
+      names.append(names.empty() ? "" : " ").append(function.first);
+    fail("a function (" + names + ")");
+    return {};
+  }
+
+  Expression text_argument() {
+    const Token begin = token_;
+    Expression argument = sum();
+    if (!may_be_text(argument)) fail_at(begin, "text or a field");
+    return argument;
+  }
+
+  Expression number_argument() {
+    const Token begin = token_;
+    return as_number(begin, sum());
+  }
+
+  // The following functions parse what stands between the parentheses of a call.
+  Expression absolute() { return make(Operator::kAbsolute, number_argument()); }
+  Expression lower() { return make(Operator::kLower, text_argument()); }
+  Expression upper() { return make(Operator::kUpper, text_argument()); }
+
+  Expression length() {
+    Expression argument = text_argument();
+    return make(Operator::kLength,
+                argument.field ? with_counted_elements(argument) : std::move(argument));
+  }
+
+  Expression cast() {
+    const Token begin = token_;
+    Expression argument = sum();
+    if (!may_be_text(argument)) argument = as_number(begin, std::move(argument));
+    expect("AS");
+    if (take("TIMESTAMP")) return make(Operator::kToTimestamp, std::move(argument));
+    if (!take("NUMBER")) fail("NUMBER or TIMESTAMP");
+    return make(Operator::kToNumber, std::move(argument));
+  }
+
+  Expression substring() {
+    Expression result = make(Operator::kSubstring, text_argument());
+    if (!take("FROM")) expect(",");
+    append(&result, number_argument());
+    if (take(",") || take("FOR")) append(&result, number_argument());
+    return result;
+  }
+
+  Expression unpack() {
+    Expression bytes = text_argument();
+    if (bytes.field && bytes.field->kind == Field::Kind::kBody) {
+      Field raw = *bytes.field;
+      raw.kind = Field::Kind::kBodyBytes;
+      bytes = field_expression(std::move(raw));
+    }
+    expect(",");
+    const Token begin = token_;
+    Expression offset = number_argument();
+    if (offset.constant.real < 0 || offset.constant.kind == Value::Kind::kReal)
+      fail_at(begin, "an offset in bytes, from 0 on");
+    expect(",");
+    const auto format = PackedFormat::parse(text());
+    if (!format) fail_at(last_text_, "the format of one value, such as '<i', '>d' or '8s'");
+    return make(Operator::kUnpack, std::move(bytes), std::move(offset),
+                constant(Value::of_integer(format ? std::bit_cast<std::int64_t>(*format) : 0)));
+  }
+
+  Expression exists() {
+    if (token_.is_keyword()) fail("a field");
+    return finish_predicate(make(Operator::kExists, field("a field")), false);
+  }
+
+  Expression in_network() {
+    Expression key = make(Operator::kAddressKey, text_argument());
+    expect(",");
+    const auto keys = network_keys(text());
+    if (!keys) {
+      fail_at(last_text_, "a network such as '10.0.0.0/8' or '2001:db8::/32'");
       return {};
     }
-    expect("(");
-    const Token begin = token_;
-    Expression argument = nested(&Parser::sum);
-    if (op == Operator::kToNumber) {
-      if (!may_be_text(argument)) argument = as_number(begin, std::move(argument));
-      expect("AS");
-      expect("NUMBER");
-    } else if (!may_be_text(argument)) {
-      fail_at(begin, "text or a field");
+    return finish_predicate(make(Operator::kBetween, std::move(key), text_constant(keys->first),
+                                 text_constant(keys->second)),
+                            false);
+  }
+
+  Expression regex() {
+    Expression result = make(Operator::kRegex, text_argument());
+    expect(",");
+    const std::string pattern = text();
+    const auto compiled = std::make_shared<const LinearRegex>(pattern);
+    if (!compiled->error().empty()) {
+      fail_at(last_text_, "a regular expression of RE2 (" +
+                              std::string(split_at(compiled->error(), ':').first) + ")");
+    } else {
+      regex_size_ += compiled->size();
+      if (regex_size_ > kRegexSizeMax) fail_at(last_text_, "a simpler regular expression");
     }
-    expect(")");
-    if (op == Operator::kLength && argument.field)
-      argument = with_counted_elements(*argument.field);
-    return make(*op, std::move(argument));
+    append(&result, text_constant(pattern));
+    result.storage = compiled;
+    return finish_predicate(std::move(result), false);
+  }
+
+  Expression any() {
+    if (variables_.size() == kVariablesMax) fail("at most 8 levels of ANY");
+    Expression list = elements("an array in a header or in the body");
+    expect("AS");
+    if (token_.kind != Token::Kind::kWord || token_.is_keyword()) fail("a name for the element");
+    Field element = *list.field;
+    element.variable_steps = element.path.size();
+    element.name += "@";  // Values are cached by name.
+    variables_.emplace_back(advance().text, std::move(element));
+    expect(",");
+    Expression result = make(Operator::kAny, as_condition(disjunction()), std::move(list));
+    result.variable = static_cast<std::uint8_t>(variables_.size());
+    variables_.pop_back();
+    return result;
   }
 
   std::string name(const char* expected) {
@@ -407,7 +439,7 @@ class Parser {
     return {};
   }
 
-  Field field(const char* expected) {
+  Expression field(const char* expected) {
     const Token begin = token_;
     const std::string_view word = begin.text;
     Field result;
@@ -416,13 +448,19 @@ class Parser {
     if (word == "exchange") result.kind = Field::Kind::kExchange;
     if (word == "size") result.kind = Field::Kind::kSize;
     if (word == "body") result.kind = Field::Kind::kBody;
-    if (word == "properties" && take(".")) read_property(&result);
+    auto variable = static_cast<std::uint8_t>(variables_.size());
+    while (variable > 0 && variables_[variable - 1].first != word) --variable;
+    if (variable > 0) {
+      result = variables_[variable - 1].second;
+    } else if (word == "properties" && take(".")) {
+      read_property(&result);
+    }
     if (may_have_path(result)) read_path(&result);
     if (token_.is(".")) fail("an operator, or double quotes around a header's name with a dot");
-    if (!error_.empty()) return result;
-    result.spelling.assign(word.data(), taken_.text.data() + taken_.text.size());
-    if (result.has_each) last_list_ = begin;
-    return result;
+    if (error_.empty())
+      result.spelling.assign(word.data(), taken_.text.data() + taken_.text.size());
+    if (has_many_values(result)) last_list_ = begin;
+    return field_expression(std::move(result), variable);
   }
 
   Field dialect_field() {
@@ -464,7 +502,7 @@ class Parser {
 
   void read_path(Field* field) {
     while (token_.is(".") || token_.is("[")) {
-      if (field->path.size() == kRuleDepthMax) return fail(kTooDeep);
+      if (field->path.size() >= kRuleDepthMax) return fail(kTooDeep);
       if (advance().is(".")) {
         add_step(field, name("the name of a member"));
         continue;
@@ -477,14 +515,12 @@ class Parser {
     }
   }
 
-  const Dialect dialect_;
-  const std::string_view text_;
-  std::string_view rest_;
-  Token token_;
-  Token taken_;      // The token before token_.
   Token last_list_;  // The first token of the latest field with [*].
+  Token last_text_;
+  // The names that the enclosing calls of ANY give their elements, the outermost first.
+  std::vector<std::pair<std::string_view, Field>> variables_;
+  std::uint64_t regex_size_ = 0;
   std::size_t nesting_ = 0;
-  std::string error_;
 };
 
 }  // namespace

@@ -18,7 +18,8 @@ double estimated_cost(const Expression& part) {
   }
   double cost = 1;
   for (const Expression& operand : part.operands) cost += estimated_cost(operand);
-  const bool reads_all = part.op == Operator::kLike || part.op == Operator::kAny ||
+  const bool reads_all = part.op == Operator::kLike || part.op == Operator::kRegex ||
+                         part.op == Operator::kAny ||
                          (part.op >= Operator::kLength && part.op <= Operator::kUpper);
   return reads_all ? 8 * cost : cost;
 }

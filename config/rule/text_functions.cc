@@ -3,7 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <chrono>
 #include <cstdint>
+
+#include "config/rule/like.h"
+#include "protocol/base/words.h"
 
 namespace leveret::config::rule {
 namespace {
@@ -87,6 +91,46 @@ std::size_t count_characters(std::string_view text) {
       std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xC0) != 0x80; }));
 }
 
+std::size_t size_of_characters(std::string_view text, std::uint64_t count) {
+  std::size_t size = 0;
+  for (; count > 0 && size < text.size(); --count) size += character_size(text.substr(size));
+  return size;
+}
+
+Value timestamp_in(std::string_view text) {
+  // In a form, 0 stands for any digit.
+  const auto has_form = [&text](std::string_view form) {
+    return std::ranges::equal(text.substr(0, form.size()), form, [](char c, char wanted) {
+      if (wanted == '0') return c >= '0' && c <= '9';
+      return lower_case(c) == wanted || (wanted == 't' && c == ' ');
+    });
+  };
+  const auto pair_at = [&text](std::size_t at) {
+    return (text[at] - '0') * 10 + text[at + 1] - '0';
+  };
+  constexpr std::string_view kDateAndTime = "0000-00-00t00:00:00";
+  if (!has_form(kDateAndTime)) return {};
+  const auto date = std::chrono::year(pair_at(0) * 100 + pair_at(2)) / pair_at(5) / pair_at(8);
+  if (!date.ok() || pair_at(11) > 23 || pair_at(14) > 59 || pair_at(17) > 60) return {};
+  const std::int64_t days = std::chrono::sys_days(date).time_since_epoch().count();
+  std::int64_t seconds = ((days * 24 + pair_at(11)) * 60 + pair_at(14)) * 60 + pair_at(17);
+  text.remove_prefix(kDateAndTime.size());
+
+  double fraction = 0;
+  constexpr std::size_t kFractionBytesMax = 32;
+  if (has_form(".0") && text.size() <= kFractionBytesMax)
+    text = {std::from_chars(text.begin(), text.end(), fraction, std::chars_format::fixed).ptr,
+            text.end()};
+  if (text.size() == 6 && (has_form("+00:00") || has_form("-00:00"))) {
+    if (pair_at(1) > 23 || pair_at(4) > 59) return {};
+    seconds += std::int64_t{text[0] == '-' ? 60 : -60} * (pair_at(1) * 60 + pair_at(4));
+  } else if (text != "Z" && text != "z") {
+    return {};
+  }
+  return fraction == 0 ? Value::of_integer(seconds)
+                       : Value::of_real(static_cast<double>(seconds) + fraction);
+}
+
 Value number_in(std::string_view text) {
   const auto is_space = [](char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; };
   while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
@@ -97,6 +141,7 @@ Value number_in(std::string_view text) {
     return error == std::errc() && end == text.data() + text.size();
   };
   if (std::int64_t whole = 0; is_read_into(&whole)) return Value::of_integer(whole);
+  if (const Value large = Value::of_digits(text); large.is_number()) return large;
   // from_chars() also accepts the words "inf" and "nan".
   if (double real = 0; is_read_into(&real) && std::isfinite(real)) return Value::of_real(real);
   return {};

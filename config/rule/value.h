@@ -10,6 +10,11 @@
 
 namespace leveret::config::rule {
 
+__extension__ using WideInteger = __int128;
+
+// Integers with up to this many digits are exact. Longer ones are rounded.
+inline constexpr std::size_t kExactDigitsMax = 34;
+
 // The value of a field, a constant or a subexpression. It does not own its text.
 struct Value {
   // kOpaque is a table, an array or NaN. Such a value is not NULL, but cannot be compared.
@@ -25,16 +30,32 @@ struct Value {
     return {Kind::kInteger, value, static_cast<double>(value)};
   }
   static Value of_real(double value) {
-    return {std::isnan(value) ? Kind::kOpaque : Kind::kReal, 0, value};
+    return std::abs(value) < 0x1p63 ? Value{Kind::kReal, 0, value} : of_large_real(value);
   }
-  // Above INT64_MAX the result is a real, and its `integer` is what the rounding has lost.
-  static Value of_unsigned(std::uint64_t value);
+  // Also for NaN. A round number such as 1e23 equals its integer, although no double has that
+  // value.
+  static Value of_large_real(double value);
+  // Beyond 64 bits the result is a real, and its `integer` is what the rounding has lost.
+  static Value of_wide(WideInteger value);
+  // Reads an optional minus sign and at most kExactDigitsMax digits. Otherwise returns NULL.
+  static Value of_digits(std::string_view text);
+  // A field that is present, and has the value null or void.
+  static Value of_null() { return {Kind::kNull, 1}; }
   static Value of_text(std::string_view value) { return {Kind::kText, 0, 0, value}; }
   // An array whose elements were counted. Other opaque values have an `integer` of 0.
   static Value of_array(std::int64_t size) { return {Kind::kOpaque, size + 1}; }
   // A timestamp becomes seconds, a decimal the nearest double, a byte array text, and void NULL.
   static Value of_header(const protocol::FieldValue& value);
 
+  bool exists() const { return kind != Kind::kNull || integer != 0; }
+  // Whether it is a whole number beyond 64 bits that wide() can return.
+  bool is_wide() const {
+    return kind == Kind::kReal && std::abs(real) >= 0x1p63 && std::abs(real) < 0x1p114;
+  }
+  // REQUIRES: it is an integer, or is_wide().
+  WideInteger wide() const {
+    return integer + (kind == Kind::kReal ? static_cast<WideInteger>(real) : 0);
+  }
   bool is_number() const { return kind == Kind::kInteger || kind == Kind::kReal; }
   // Returns nothing unless of_array() has made this value.
   std::optional<std::int64_t> array_size() const {
@@ -50,13 +71,16 @@ inline std::partial_ordering compare(const Value& a, const Value& b) {
     if (!a.is_number() || !b.is_number()) return std::partial_ordering::unordered;
     // A long double holds every integer of 64 bits.
     const auto exact = [](const Value& number) {
-      return number.kind == Kind::kInteger ? static_cast<long double>(number.integer) : number.real;
+      return static_cast<long double>(number.integer) +
+             (number.kind == Kind::kReal ? number.real : 0);
     };
     return exact(a) <=> exact(b);
   }
   if (a.kind == Kind::kInteger || a.kind == Kind::kBoolean) return a.integer <=> b.integer;
   if (a.kind == Kind::kText) return a.text <=> b.text;
-  return a.kind == Kind::kReal ? a.real <=> b.real : std::partial_ordering::unordered;
+  if (a.kind != Kind::kReal) return std::partial_ordering::unordered;
+  if (a.real == b.real) return a.integer <=> b.integer;
+  return a.real <=> b.real;
 }
 
 }  // namespace leveret::config::rule

@@ -8,6 +8,7 @@
 #include "config/rule/dialects.h"
 #include "config/rule/lexer.h"
 #include "config/rule/parser.h"
+#include "config/rule/text_functions.h"
 
 namespace leveret::config::rule {
 namespace {
@@ -55,6 +56,7 @@ class MistakeFinder {
 
   std::vector<std::string> find() {
     for (Place i = 0; i < std::ssize(tokens_); ++i) {
+      check_constant(i);
       if (at(i).kind == Token::Kind::kWord) {
         i = check_hyphens(i);
       } else if (at(i).kind == Token::Kind::kQuotedName && is_meant_as_text(i)) {
@@ -83,6 +85,21 @@ class MistakeFinder {
     if (found_.size() < kWarningsMax &&
         std::find(found_.begin(), found_.end(), text) == found_.end())
       found_.push_back(std::move(text));
+  }
+
+  void check_constant(Place i) {
+    const Token token = at(i);
+    const Token sign = is_equality(at(i - 1)) ? at(i - 1) : at(i + 1);
+    if (token.is("NULL") && is_equality(sign) && !at(i - 1).is("."))
+      warn(std::string(sign.text) + " NULL is never true; write " +
+           (sign.is("=") ? "IS NULL" : "IS NOT NULL"));
+    if (token.kind == Token::Kind::kNumber && token.text.size() > kExactDigitsMax &&
+        token.text.find_first_of(".eE") == token.text.npos)
+      warn("an integer with more than 34 digits is rounded; send and compare it as text");
+    if (token.kind == Token::Kind::kText && at(i + 1).is("AS") && at(i + 2).is("TIMESTAMP") &&
+        !timestamp_in(token.unquoted()).is_number())
+      warn(std::string(token.text) +
+           " is not a complete time, so it is NULL; write one such as '2026-01-05T10:00:00Z'");
   }
 
   bool is_compared_with_text(Place first, Place last) const {
@@ -177,7 +194,7 @@ class MistakeFinder {
 
 std::vector<std::string> warnings(std::string_view rule) {
   if (take_dialect(&rule) != Dialect::kNative) return {};
-  if (rule.size() > kRuleBytesMax || rule.find_first_of("-\"") == std::string_view::npos) return {};
+  if (rule.size() > kRuleBytesMax) return {};
   std::vector<std::string> found = MistakeFinder(rule).find();
   if (std::string error; !found.empty() && !parse(rule, &error)) found.clear();
   return found;

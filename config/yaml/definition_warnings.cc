@@ -73,8 +73,6 @@ std::string headers_argument_problem(const std::string& name, protocol::FieldTab
     return "does not set how headers are matched; did you mean x-match?";
   }
   if (!name.starts_with("x-") || match.ends_with("-with-x")) return "";
-  if (name == kRuleArgument)
-    return "has no effect on a headers exchange; rules need an exchange of type x-router";
   return "has no effect, because a headers exchange ignores names that begin with x-; to compare "
          "this header, set x-match to all-with-x or any-with-x";
 }
@@ -85,7 +83,11 @@ std::string ignored_argument_problem(const std::string& name, std::string_view t
   // Plugins of RabbitMQ keep their own data in binding arguments.
   if (nearest.empty() && is_exported) return "";
   const std::string problem = "has no effect on an exchange of type " + std::string(type) + "; ";
-  if (nearest.empty()) return problem + "to filter messages, use the type headers or x-router";
+  if (nearest.empty())
+    return problem + (takes_extra_rules(type)
+                          ? "to filter messages, use x-rule"
+                          : "to filter messages, use the type headers or x-router");
+  if (nearest == kRuleArgument && takes_extra_rules(type)) return problem + "did you mean x-rule?";
   return problem + std::string(nearest) + " needs an exchange of type " +
          (nearest == kMatchArgument ? "headers" : "x-router");
 }
@@ -318,7 +320,10 @@ class DefinitionWarnings {
     const protocol::FieldTable arguments(binding.arguments);
     const YamlValue written = *field_of_item(item, "arguments");
     for (const auto& [name, value] : written.entries()) {
-      if (type == "x-router" && name == kRuleArgument) check_rule(arguments, value);
+      if (name == kRuleArgument && (type == "x-router" || has_extra_rule(type, arguments))) {
+        check_rule(arguments, value);
+        continue;
+      }
       const std::string problem = type == "x-router" ? router_argument_problem(name, arguments)
                                   : type == "headers"
                                       ? headers_argument_problem(name, arguments)

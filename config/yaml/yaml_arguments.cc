@@ -128,6 +128,8 @@ constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
                                                          "any-with-x",
                                                          "first",
                                                          "last",
+                                                         "latest",
+                                                         "share",
                                                          "reject"});
 
 const Known* find_known(std::string_view name, std::span<const Known> keys) {

@@ -70,7 +70,7 @@ Value rule_value_of(const protocol::amqp10::Value& value) {
     case Type::kBoolean:
       return Value::of_boolean(value.boolean().value_or(false));
     case Type::kUlong:
-      return Value::of_unsigned(*value.unsigned_integer());
+      return Value::of_wide(*value.unsigned_integer());
     case Type::kFloat:
     case Type::kDouble:
       return Value::of_real(*value.real());

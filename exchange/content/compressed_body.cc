@@ -6,8 +6,6 @@
 #include <vector>
 #include <zlib.h>
 
-#include "protocol/base/words.h"
-
 namespace leveret::exchange {
 
 class CompressedBody::Inflater {
@@ -21,7 +19,8 @@ class CompressedBody::Inflater {
 
   Result run(std::string_view data, std::uint64_t bytes_max, config::rule::WorkBudget& budget) {
     size_ = 0;
-    inflateReset2(&stream_, window_bits_for(data));
+    const bool is_zip = skip_zip_header(&data);
+    inflateReset2(&stream_, is_zip ? -MAX_WBITS : window_bits_for(data));
     while (true) {
       // One byte beyond the limit shows that the body is too large.
       const std::size_t room = std::min<std::uint64_t>(kStepBytes - 1, bytes_max - size_) + 1;
@@ -40,7 +39,7 @@ class CompressedBody::Inflater {
       if (!budget.spend(kStepWork + consumed * kInputByteWork + produced)) return Result::kInvalid;
       if (size_ > bytes_max) return Result::kTooLarge;
       if (status == Z_STREAM_END) {
-        if (data.empty()) return Result::kComplete;
+        if (data.empty() || is_zip) return Result::kComplete;
         // A gzip file may consist of several members.
         if (!data.starts_with(kGzipMagic)) return Result::kInvalid;
         inflateReset2(&stream_, window_bits_for(data));
@@ -59,6 +58,20 @@ class CompressedBody::Inflater {
   static constexpr std::uint64_t kInputByteWork = 4;
   static constexpr std::string_view kGzipMagic = "\x1F\x8B";
 
+  // Spring's ZipPostProcessor sends an archive with one deflated entry.
+  static bool skip_zip_header(std::string_view* data) {
+    constexpr std::size_t kFixedBytes = 30;
+    const auto number_at = [data](std::size_t i) {
+      return std::size_t{static_cast<unsigned char>((*data)[i + 1])} << 8 |
+             static_cast<unsigned char>((*data)[i]);
+    };
+    if (data->size() < kFixedBytes || !data->starts_with("PK\3\4") || number_at(8) != Z_DEFLATED)
+      return false;
+    // The entry's name and its extra fields follow.
+    data->remove_prefix(std::min(data->size(), kFixedBytes + number_at(26) + number_at(28)));
+    return true;
+  }
+
   // zlib selects the format by an offset or the sign of the window size.
   static int window_bits_for(std::string_view data) {
     if (data.starts_with(kGzipMagic)) return MAX_WBITS + 16;
@@ -76,13 +89,6 @@ class CompressedBody::Inflater {
   std::vector<char> buffer_;
   std::size_t size_ = 0;
 };
-
-bool is_compressed(std::string_view content_encoding) {
-  const auto is = [content_encoding](std::string_view name) {
-    return std::ranges::equal(content_encoding, name, {}, [](char c) { return lower_case(c); });
-  };
-  return is("gzip") || is("deflate") || is("x-gzip");
-}
 
 CompressedBody::CompressedBody() = default;
 CompressedBody::~CompressedBody() = default;

@@ -8,12 +8,9 @@
 
 namespace leveret::exchange {
 
-// Whether a content_encoding is gzip, x-gzip or deflate, in any case.
-bool is_compressed(std::string_view content_encoding);
-
-// Decompresses one body at a time. It recognises gzip, zlib and raw deflate by their first bytes,
-// because clients disagree on what "deflate" means. The buffer is reused for the next body. The
-// class is not thread-safe.
+// Decompresses one body at a time. It recognises gzip, zlib, zip and raw deflate by their first
+// bytes, because clients disagree on what "deflate" means. The buffer is reused for the next body.
+// The class is not thread-safe.
 class CompressedBody {
  public:
   enum class Result : std::uint8_t {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "config/model/router_binding.h"
@@ -10,7 +11,6 @@
 namespace leveret::exchange {
 
 using config::rule::IndexEntry;
-using config::rule::IndexPath;
 using config::rule::IndexSearch;
 using config::rule::Wanted;
 
@@ -21,7 +21,9 @@ class ContentMatcher::Search final : private IndexSearch::Visitor {
          std::optional<std::int64_t> left_out = std::nullopt)
       : router_(router), context_(context), wanted_(wanted), left_out_(left_out) {}
 
-  void run(const RouteRequest& request) {
+  void run(const RouteRequest& request) { run(request, router_.rules_); }
+
+  void run(const RouteRequest& request, const config::rule::RuleIndex& rules) {
     IndexSearch& search = context_.search;
     search.begin(wanted_);
     context_.recipients.clear();
@@ -33,7 +35,9 @@ class ContentMatcher::Search final : private IndexSearch::Visitor {
     }
     if (context_.keys_only) return;
     const std::uint64_t before = spent();
-    search.find(router_.rules_, context_.fields, *this);
+    search.find(rules, context_.fields, *this);
+    if (context_.recipients.empty() && context_.body_problem == BodyProblem::kNone)
+      context_.body_problem = context_.fields.body_problem();
     if (const IndexEntry* last = search.stopped_at())
       attribute(spent() - before - evaluation_work_, static_cast<const Recipient&>(*last));
     if (context_.fields.budget().exceeded()) context_.recipients.clear();
@@ -78,9 +82,11 @@ void ContentMatcher::configure(const ExchangeSpec& spec) {
   name_ = SharedString(spec.name);
   wanted_ = Wanted::kAll;
   if (spec.router.conflict == config::Conflict::kFirst) wanted_ = Wanted::kFirst;
-  if (spec.router.conflict == config::Conflict::kLast) wanted_ = Wanted::kLast;
-  body_bytes_max_ = spec.router.body_bytes_max;
-  decompresses_ = spec.router.decompresses;
+  if (spec.router.conflict == config::Conflict::kLast ||
+      spec.router.conflict == config::Conflict::kLatest)
+    wanted_ = Wanted::kLast;
+  shares_ = spec.router.conflict == config::Conflict::kShare;
+  set_reading(spec.router);
   counters_ = spec.counters;
   if (counters_ && !statistics_) statistics_ = std::make_shared<RuleStatistics>();
 }
@@ -93,14 +99,12 @@ void ContentMatcher::add(const BoundKey& binding) {
     by_key_.insert(key.view(), [&] { return key; }).value->add(recipient, {{.decides = true}});
     return;
   }
-  const std::vector<IndexPath> paths = index_paths(*recipient->rule);
-  if (std::ranges::all_of(paths, &IndexPath::decides)) recipient->rule.reset();
-  rules_.add(recipient, paths);
+  if (rules_.add_rule(recipient, *recipient->rule)) recipient->rule.reset();
 }
 
 void ContentMatcher::remove(const BoundKey& binding) {
   const Recipient recipient(binding);
-  if (recipient.rule) return rules_.remove(binding.id, index_paths(*recipient.rule));
+  if (recipient.rule) return rules_.remove_rule(binding.id, *recipient.rule);
   config::rule::RuleIndex& bound = *by_key_.edit(binding.routing_key.view());
   bound.remove(binding.id, {{.decides = true}});
   if (bound.empty()) by_key_.erase(binding.routing_key.view());
@@ -111,8 +115,26 @@ const ContentMatcher* ContentMatcher::find(const RouteSnapshot& routes, std::str
   return found == nullptr ? nullptr : dynamic_cast<const ContentMatcher*>(found->matcher.get());
 }
 
-bool ContentMatcher::chooses_one() const {
-  return wanted_ != Wanted::kAll;
+bool ContentMatcher::outranks(const Recipient& best, const Recipient& other) const {
+  return shares_ ? other.priority < best.priority : wanted_ != Wanted::kAll && &other != &best;
+}
+
+void ContentMatcher::take_turn(bool is_probe, std::vector<const Recipient*>* all) {
+  const auto turn_of = [](const Recipient* one) {
+    return one->turn.load(std::memory_order_relaxed);
+  };
+  const Recipient* chosen = std::ranges::min(*all, {}, [&](const Recipient* one) {
+    return std::tuple(~one->priority, turn_of(one), one->ordinal);
+  });
+  if (!is_probe)
+    chosen->turn.store(turn_of(std::ranges::max(*all, {}, turn_of)) + 1, std::memory_order_relaxed);
+  all->assign(1, chosen);
+}
+
+void ContentMatcher::match_rules(const config::rule::RuleIndex& rules, const RouteRequest& request,
+                                 MatchContext& context) const {
+  Search(*this, context, Wanted::kAll).run(request, rules);
+  for (const Recipient* recipient : context.recipients) context.found.add(recipient->destination);
 }
 
 bool ContentMatcher::prefers(const Recipient& one, const Recipient& other) const {
@@ -121,9 +143,10 @@ bool ContentMatcher::prefers(const Recipient& one, const Recipient& other) const
 
 void ContentMatcher::match(const RouteRequest& request, MatchContext& context) const {
   Search(*this, context, wanted_).run(request);
+  if (shares_ && !context.recipients.empty()) take_turn(request.probe, &context.recipients);
   for (const Recipient* recipient : context.recipients) context.found.add(recipient->destination);
   if (!counters_ || request.probe) return;
-  if (context.fields.refused_body()) ++counters_->bodies_too_large;
+  if (context.fields.body_problem() == BodyProblem::kTooLarge) ++counters_->bodies_too_large;
   if (context.fields.budget().exceeded()) return;
   statistics_->count_message(!context.recipients.empty(), context.search.evaluations());
   for (const Recipient* recipient : context.recipients) {

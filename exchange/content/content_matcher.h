@@ -31,12 +31,21 @@ class ContentMatcher final : public Matcher {
   bool looks_beyond_keys() const override { return true; }
   void note_unroutable() const override;
 
+  // Takes the settings that say how bodies are read.
+  void set_reading(const config::RouterSettings& settings) {
+    body_bytes_max_ = settings.body_bytes_max;
+    decompresses_ = settings.decompresses;
+  }
+  // As match(), with these Recipients instead of the router's own. Counts nothing.
+  void match_rules(const config::rule::RuleIndex& rules, const RouteRequest& request,
+                   MatchContext& context) const;
+
   // Returns null if the exchange is missing or is not a router. The result points into `routes`.
   static const ContentMatcher* find(const RouteSnapshot& routes, std::string_view exchange);
   // All clones share the statistics. Returns null if nothing is counted.
   const std::shared_ptr<RuleStatistics>& statistics() const { return statistics_; }
-  // Whether x-conflict gives a message only to the matching binding that prefers() ranks first.
-  bool chooses_one() const;
+  // Whether x-conflict keeps a message from `other`, if prefers() ranks `best` first.
+  bool outranks(const Recipient& best, const Recipient& other) const;
   bool prefers(const Recipient& one, const Recipient& other) const;
   // Returns each matching binding once, whatever x-conflict says, except for the binding with the
   // ordinal `left_out`. Counts nothing. The caller must check the budget of `context` afterwards.
@@ -49,12 +58,16 @@ class ContentMatcher final : public Matcher {
  private:
   class Search;
 
+  // Keeps the recipient with the highest priority that has waited longest for a message.
+  static void take_turn(bool is_probe, std::vector<const Recipient*>* all);
+
   config::rule::RuleIndex rules_;
   StringMap<config::rule::RuleIndex> by_key_;  // The bindings without a rule.
   SharedString name_;
   config::rule::Wanted wanted_ = config::rule::Wanted::kAll;
   std::uint64_t body_bytes_max_ = 0;
   bool decompresses_ = false;
+  bool shares_ = false;
   std::shared_ptr<RouterCounters> counters_;    // Null if nothing is counted.
   std::shared_ptr<RuleStatistics> statistics_;  // Null if counters_ is null.
 };

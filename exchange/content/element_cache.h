@@ -19,23 +19,34 @@ class ElementCache {
       release();
   }
 
-  // Unless the field's values are known, calls read(&values), which appends them. `field` must stay
-  // valid until clear().
+  // Unless the field's values are known, calls read(&storage), which appends them. `field` must
+  // stay valid until clear().
   template <typename Read>
   config::rule::Elements get(const config::rule::Field& field, Read&& read) {
     if (known_.empty()) known_.resize(kSlots);
-    Known& known = known_[field.hash % kSlots];
+    // ANY(...) reads its fields in turn, so two of them must not push each other out.
+    std::size_t slot = field.hash % kSlots;
+    for (int i = 0; i < kProbesMax && known_[slot].generation == generation_ &&
+                    known_[slot].name != field.name;
+         ++i)
+      slot = (slot + 1) % kSlots;
+    Known& known = known_[slot];
     if (known.generation != generation_ || known.name != field.name) {
       used_ = true;
-      const std::size_t first = values_.size();
-      read(&values_);
-      known = {generation_, field.name, {&values_, first, values_.size() - first}};
+      const std::size_t first = storage_.values.size();
+      const std::size_t first_start = storage_.starts.size();
+      read(&storage_);
+      known = {generation_,
+               field.name,
+               {&storage_, first, storage_.values.size() - first, first_start,
+                storage_.starts.size() - first_start}};
     }
     return known.elements;
   }
 
  private:
   static constexpr std::size_t kSlots = 256;
+  static constexpr int kProbesMax = 8;
   // After a message with more values than this, the memory is given back.
   static constexpr std::size_t kKeptValuesMax = 1 << 15;
 
@@ -48,11 +59,12 @@ class ElementCache {
   void release() {
     used_ = false;
     ++generation_;
-    values_.clear();
-    if (values_.capacity() > kKeptValuesMax) values_ = std::vector<config::rule::Value>();
+    storage_.values.clear();
+    storage_.starts.clear();
+    if (storage_.values.capacity() + storage_.starts.capacity() > kKeptValuesMax) storage_ = {};
   }
 
-  std::vector<config::rule::Value> values_;
+  config::rule::ElementStorage storage_;
   std::vector<Known> known_;
   std::uint64_t generation_ = 1;
   bool used_ = false;

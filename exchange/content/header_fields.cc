@@ -50,12 +50,14 @@ class HeaderSearch {
     return Value::of_array(size);
   }
 
-  void collect(protocol::FieldValue at, Path path, std::vector<Value>* values) {
+  void collect(protocol::FieldValue at, Path path, config::rule::ElementStorage* values) {
+    values->enter(field_, path.size());
     at = follow(at, &path);
     if (path.empty() || at.type != 'A') {
+      if (!path.empty() && std::get<Field::Each>(path.front()).or_self)
+        return collect(at, path.subspan(1), values);
       budget_.spend(config::rule::kElementWork);
-      const bool counts = path.empty() || std::get<Field::Each>(path.front()).or_self;
-      return values->push_back(counts ? decode(at) : Value{});
+      return values->add(field_, path.size(), path.empty() ? decode(at) : Value{});
     }
     for (const protocol::FieldValue& one : protocol::FieldArray(at.payload)) {
       if (!budget_.spend(kEntryWork)) return;
@@ -90,7 +92,7 @@ config::rule::Value find_header(protocol::FieldTable headers, const config::rule
 }
 
 void find_each_header(protocol::FieldTable headers, const config::rule::Field& field,
-                      config::rule::WorkBudget& budget, std::vector<config::rule::Value>* values) {
+                      config::rule::WorkBudget& budget, config::rule::ElementStorage* values) {
   HeaderSearch(field, budget).collect({'F', headers.bytes()}, field.path, values);
 }
 

@@ -18,7 +18,7 @@ config::rule::Value find_header(protocol::FieldTable headers, const config::rule
 
 // Appends the values of a nested header with [*]; see FieldSource::get_each().
 void find_each_header(protocol::FieldTable headers, const config::rule::Field& field,
-                      config::rule::WorkBudget& budget, std::vector<config::rule::Value>* values);
+                      config::rule::WorkBudget& budget, config::rule::ElementStorage* values);
 
 // See FieldSource::list_members().
 void list_headers(protocol::FieldTable headers, const config::rule::Field& field, std::size_t steps,

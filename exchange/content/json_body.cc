@@ -31,7 +31,10 @@ class JsonBody::Reader {
     has_escapes_ = text.find('\\') != std::string_view::npos;
     ++opened_;
     is_json_ = !fence.empty() && scan();
+    has_error_ = !is_json_;
   }
+
+  bool has_error() const { return has_error_; }
 
   Value find(const Field& field, WorkBudget& budget) {
     if (!is_json_) return {};
@@ -43,18 +46,18 @@ class JsonBody::Reader {
     return known.value;
   }
 
-  void find_each(const Field& field, WorkBudget& budget, std::vector<Value>* values) {
+  void find_each(const Field& field, WorkBudget& budget, config::rule::ElementStorage* values) {
     json::value root;
     if (is_json_ && restart()) {
       const std::uint32_t* first = document_.token();
       if (passes(document_.get_value().get(root))) {
         collect(root, field.path, {field, budget, values});
       } else {
-        values->emplace_back();
+        values->add(field, field.path.size(), {});
       }
       work_ += static_cast<std::uint64_t>(document_.token() - first) * kTokenWork;
     } else {
-      values->emplace_back();
+      values->add(field, field.path.size(), {});
     }
     budget.spend(std::exchange(work_, 0));
   }
@@ -92,7 +95,7 @@ class JsonBody::Reader {
   struct Collection {
     const Field& field;
     WorkBudget& budget;
-    std::vector<Value>* values;
+    config::rule::ElementStorage* values;
   };
 
   // If a text closes too few brackets, simdjson walks past its last token. This returns tokens to
@@ -115,7 +118,8 @@ class JsonBody::Reader {
   }
 
   bool passes(simdjson::error_code error) {
-    needs_rescan_ |= error != simdjson::SUCCESS && error != simdjson::INCORRECT_TYPE;
+    if (error != simdjson::SUCCESS && error != simdjson::INCORRECT_TYPE)
+      needs_rescan_ = has_error_ = true;
     return error == simdjson::SUCCESS;
   }
 
@@ -172,8 +176,9 @@ class JsonBody::Reader {
 
   // Returns false if the walk must end, because of a syntax error or the budget.
   bool collect(json::value at, std::span<const Field::Step> path, const Collection& into) {
+    into.values->enter(into.field, path.size());
     const auto add = [&](const Value& value) {
-      into.values->push_back(value);
+      into.values->add(into.field, path.size(), value);
       return into.budget.spend(config::rule::kElementWork + std::exchange(work_, 0)) &&
              !needs_rescan_;
     };
@@ -185,7 +190,8 @@ class JsonBody::Reader {
     json::json_type type{};
     if (!passes(at.type().get(type))) return add({});
     if (type != json::json_type::array) {
-      return add(std::get<Field::Each>(path.front()).or_self ? decode(at, into.field) : Value{});
+      return std::get<Field::Each>(path.front()).or_self ? collect(at, path.subspan(1), into)
+                                                         : add({});
     }
     json::array array;
     if (!passes(at.get_array().get(array))) return add({});
@@ -261,15 +267,22 @@ class JsonBody::Reader {
     if (type == json::json_type::object || type == json::json_type::array) {
       return {Value::Kind::kOpaque};
     }
-    const std::size_t bytes = at.raw_json_token().size();
+    const std::string_view token = at.raw_json_token();
+    const std::size_t bytes = token.size();
     if (type == json::json_type::string) {
       work_ += has_escapes_ ? bytes : bytes / 4;
       return decode_text(at);
     }
     work_ += bytes * kDecodedByteWork;
     if (std::int64_t whole = 0; at.get(whole) == simdjson::SUCCESS) return Value::of_integer(whole);
-    if (double real = 0; at.get(real) == simdjson::SUCCESS) return Value::of_real(real);
+    const std::string_view word = token.substr(0, token.find_first_of(" \t\r\n"));
+    if (double real = 0; at.get(real) == simdjson::SUCCESS) {
+      const Value exact = Value::of_real(real).is_wide() ? Value::of_digits(word) : Value();
+      return exact.is_number() ? exact : Value::of_real(real);
+    }
     if (bool truth = false; at.get(truth) == simdjson::SUCCESS) return Value::of_boolean(truth);
+    if (word == "null") return Value::of_null();
+    has_error_ = true;
     return {};
   }
 
@@ -289,6 +302,7 @@ class JsonBody::Reader {
   std::size_t size_ = 0;
   bool has_escapes_ = false;
   bool is_json_ = false;
+  bool has_error_ = false;
   bool needs_rescan_ = false;  // After a syntax error the document cannot be rewound.
   std::uint64_t opened_ = 0;
   std::uint64_t work_ = 0;  // Work that has not been charged to the budget yet.
@@ -303,14 +317,21 @@ void JsonBody::open(std::string_view text, WorkBudget& budget) {
   if (!budget.spend(text.size())) text = {};
   // Programs on Windows write a byte order mark.
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  // Programs in C send the end of their string, or the rest of their buffer.
+  while (text.ends_with('\0')) text.remove_suffix(1);
   reader_->open(text);
+}
+
+bool JsonBody::has_error() const {
+  return reader_->has_error();
 }
 
 Value JsonBody::find(const Field& field, WorkBudget& budget) {
   return reader_->find(field, budget);
 }
 
-void JsonBody::find_each(const Field& field, WorkBudget& budget, std::vector<Value>* values) {
+void JsonBody::find_each(const Field& field, WorkBudget& budget,
+                         config::rule::ElementStorage* values) {
   reader_->find_each(field, budget, values);
 }
 

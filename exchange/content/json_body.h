@@ -20,6 +20,8 @@ class JsonBody {
 
   // All functions charge their work to the budget.
   void open(std::string_view text, config::rule::WorkBudget& budget);
+  // Whether the text is neither an object nor an array, or a search has met a syntax error.
+  bool has_error() const;
   // Returns NULL if the text is not JSON or lacks the field. Of two members with the same name, the
   // first counts. `field` must stay valid until the next open(), and text in the result stays valid
   // that long.
@@ -27,7 +29,7 @@ class JsonBody {
   // Appends the values of a field with [*]; see FieldSource::get_each(). A syntax error ends the
   // values with a NULL.
   void find_each(const config::rule::Field& field, config::rule::WorkBudget& budget,
-                 std::vector<config::rule::Value>* values);
+                 config::rule::ElementStorage* values);
   // See FieldSource::list_members(). Returns false after a syntax error.
   bool list_members(const config::rule::Field& field, std::size_t steps,
                     config::rule::WorkBudget& budget, config::rule::MemberVisitor& visitor);

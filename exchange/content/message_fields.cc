@@ -70,8 +70,13 @@ Value MessageFields::get(const Field& field) {
     case Field::Kind::kSize:
       return Value::of_integer(static_cast<std::int64_t>(request_->body.size()));
     case Field::Kind::kBody:
-    case Field::Kind::kJson:
-      return get_body(field);
+      return body_.text(budget());
+    case Field::Kind::kBodyBytes:
+      return body_.bytes(budget());
+    case Field::Kind::kJson: {
+      JsonBody* body = body_.json(budget());
+      return body == nullptr ? Value{} : body->find(field, budget());
+    }
     case Field::Kind::kApplicationProperty:
     case Field::Kind::kAmqpField:
       return amqp10_fields().get(field, budget());
@@ -83,16 +88,17 @@ Value MessageFields::get(const Field& field) {
 config::rule::Elements MessageFields::get_each(const Field& field) {
   if (!budget().spend(field.name.size() / 16)) return {};
   if (field.kind == Field::Kind::kNestedHeader) {
-    return elements_.get(field, [&](std::vector<Value>* values) {
+    return elements_.get(field, [&](config::rule::ElementStorage* values) {
       find_each_header(request_->headers, field, budget(), values);
     });
   }
   // Whether the body is readable depends on the exchange, so that is not cached.
-  static const std::vector<Value> kOneNull(1);
-  JsonBody* body = json();
+  static const config::rule::ElementStorage kOneNull{{Value()}, {}};
+  JsonBody* body = body_.json(budget());
   if (body == nullptr) return {&kOneNull, 0, 1};
-  return elements_.get(
-      field, [&](std::vector<Value>* values) { body->find_each(field, budget(), values); });
+  return elements_.get(field, [&](config::rule::ElementStorage* values) {
+    body->find_each(field, budget(), values);
+  });
 }
 
 bool MessageFields::list_members(const Field& field, std::size_t steps,
@@ -101,7 +107,7 @@ bool MessageFields::list_members(const Field& field, std::size_t steps,
     list_headers(request_->headers, field, steps, budget(), visitor);
     return true;
   }
-  JsonBody* body = json();
+  JsonBody* body = body_.json(budget());
   return body == nullptr || body->list_members(field, steps, budget(), visitor);
 }
 
@@ -115,49 +121,6 @@ const protocol::BasicProperties& MessageFields::properties() {
   if (!std::exchange(amqp10_opened_, true))
     amqp10_->open({request_->properties, request_->body, request_->trailer}, budget());
   return *amqp10_;
-}
-
-Value MessageFields::get_body(const Field& field) {
-  if (field.kind == Field::Kind::kJson) {
-    JsonBody* body = json();
-    return body == nullptr ? Value{} : body->find(field, budget());
-  }
-  if (!has_body()) return {};
-  if (!is_utf8_) {
-    if (!budget().spend(body_.size() / 2)) return {};
-    is_utf8_ = protocol::valid_utf8(body_);
-  }
-  return *is_utf8_ ? Value::of_text(body_) : Value{};
-}
-
-JsonBody* MessageFields::json() {
-  if (!has_body()) return nullptr;
-  if (!std::exchange(json_opened_, true)) json_.open(body_, budget());
-  return &json_;
-}
-
-bool MessageFields::has_body() {
-  if (body_state_ == BodyState::kNotNeeded) body_state_ = choose_body();
-  return body_state_ == BodyState::kReadable;
-}
-
-MessageFields::BodyState MessageFields::choose_body() {
-  using Result = CompressedBody::Result;
-  const std::string_view sent =
-      protocol::amqp10::unwrapped_body(request_->properties, request_->body);
-  if (!decompresses_ || !is_compressed(properties().content_encoding.value_or(""))) {
-    body_ = sent;
-  } else {
-    // An earlier exchange may have given up at a lower limit.
-    if (!decompression_ || (decompression_->result == Result::kTooLarge &&
-                            decompression_->bytes_max < body_bytes_max_)) {
-      decompression_ = {compressed_.decompress(sent, body_bytes_max_, budget()), body_bytes_max_};
-    }
-    if (decompression_->result == Result::kInvalid) return BodyState::kCorrupt;
-    if (decompression_->result == Result::kTooLarge) return BodyState::kTooLarge;
-    body_ = compressed_.text();
-  }
-  return body_.size() > body_bytes_max_ ? BodyState::kTooLarge : BodyState::kReadable;
 }
 
 }  // namespace leveret::exchange

@@ -4,10 +4,10 @@
 #include <memory>
 #include <optional>
 
+#include "config/model/router_settings.h"
 #include "config/rule/evaluate.h"
-#include "exchange/content/compressed_body.h"
 #include "exchange/content/element_cache.h"
-#include "exchange/content/json_body.h"
+#include "exchange/content/message_body.h"
 #include "exchange/router.h"
 #include "protocol/properties.h"
 
@@ -16,7 +16,7 @@ namespace leveret::exchange {
 class Amqp10Fields;
 
 // Gives rules access to the fields of a message. The properties and the body are parsed when the
-// first rule needs them, and only once for all x-router exchanges that the message passes. Each
+// first rule needs them, and only once for all exchanges that the message passes. Each
 // Router has one instance.
 class MessageFields final : public config::rule::FieldSource {
  public:
@@ -25,20 +25,17 @@ class MessageFields final : public config::rule::FieldSource {
     budget() = config::rule::WorkBudget(work_max);
     properties_.reset();
     amqp10_opened_ = false;
-    decompression_.reset();
-    body_state_ = BodyState::kNotNeeded;
-    forget_body();
+    body_.forget();
+    elements_.clear();
   }
+
   // Must be called before the rules of each exchange are evaluated. `request` must stay valid while
-  // get() is used. With `decompresses`, rules see a gzip or deflate body decompressed, and
+  // get() is used. With `decompresses`, rules see a compressed body decompressed, and
   // `body_bytes_max` applies to the decompressed size.
-  void show(const RouteRequest& request, std::uint64_t body_bytes_max, bool decompresses = false) {
+  void show(const RouteRequest& request,
+            std::uint64_t body_bytes_max = config::kExaminedBodyDefault, bool decompresses = true) {
     request_ = &request;
-    body_bytes_max_ = body_bytes_max;
-    // The previous exchange may have seen another form of the body.
-    if (decompresses != decompresses_) forget_body();
-    decompresses_ = decompresses;
-    body_state_ = BodyState::kNotNeeded;
+    if (!body_.show(request, body_bytes_max, decompresses)) elements_.clear();
   }
 
   config::rule::Value get(const config::rule::Field& field) override;
@@ -46,46 +43,19 @@ class MessageFields final : public config::rule::FieldSource {
   bool list_members(const config::rule::Field& field, std::size_t steps,
                     config::rule::MemberVisitor& visitor) override;
   protocol::FieldTable headers() const { return request_->headers; }
-  // Whether a rule has got NULL since the last show() because the body is too large.
-  bool refused_body() const { return body_state_ == BodyState::kTooLarge; }
+  // What has kept a rule from reading the body since the last show().
+  BodyProblem body_problem() { return body_.problem(); }
 
  private:
-  enum class BodyState : std::uint8_t { kNotNeeded, kReadable, kTooLarge, kCorrupt };
-  struct Decompression {
-    CompressedBody::Result result;
-    std::uint64_t bytes_max;
-  };
-
-  void forget_body() {
-    is_utf8_.reset();
-    json_opened_ = false;
-    elements_.clear();
-  }
   const protocol::BasicProperties& properties();
   Amqp10Fields& amqp10_fields();
-  config::rule::Value get_body(const config::rule::Field& field);
-  // Returns false if rules cannot read the body. Otherwise it is in body_.
-  bool has_body();
-  BodyState choose_body();
-  // Returns null if rules cannot read the body.
-  JsonBody* json();
 
   const RouteRequest* request_ = nullptr;
   std::optional<protocol::BasicProperties> properties_;
   std::shared_ptr<Amqp10Fields> amqp10_;  // Null until a rule in a dialect needs it.
   bool amqp10_opened_ = false;
-  // The settings of the exchange whose rules are evaluated.
-  std::uint64_t body_bytes_max_ = 0;
-  bool decompresses_ = false;
-  BodyState body_state_ = BodyState::kNotNeeded;
-
-  std::string_view body_;
-  std::optional<bool> is_utf8_;
-  JsonBody json_;
-  bool json_opened_ = false;
+  MessageBody body_;
   ElementCache elements_;
-  CompressedBody compressed_;
-  std::optional<Decompression> decompression_;  // The last attempt for this message.
 };
 
 }  // namespace leveret::exchange

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <string_view>
 
@@ -23,6 +24,8 @@ struct Recipient : config::rule::IndexEntry {
   SharedString arguments;
   SharedString destination_name;
   std::shared_ptr<const MatchCounter> matches;  // Null if nothing is counted.
+  // With x-conflict: share, this rises above that of its rivals when it gets a message.
+  mutable std::atomic<std::uint64_t> turn{0};
 };
 
 }  // namespace leveret::exchange

@@ -8,7 +8,9 @@
 #include "config/model/router_binding.h"
 #include "config/rule/parser.h"
 #include "config/rule/warnings.h"
+#include "exchange/content/field_advice.h"
 #include "exchange/content/message_fields.h"
+#include "exchange/types/delayed.h"
 #include "protocol/base/spelling.h"
 
 namespace leveret::exchange {
@@ -73,8 +75,15 @@ std::optional<std::string_view> misplaced_rule(const Binding& binding) {
   return std::nullopt;
 }
 
-std::vector<std::string> binding_warnings(const Binding& binding) {
+std::vector<std::string> binding_warnings(const Binding& binding, ExchangeType source) {
   const protocol::FieldTable arguments(binding.arguments);
+  if (binding.ignores_rule)
+    return {"x-rule has no effect, as before the upgrade; unbind and bind again to apply it"};
+  if (source != ExchangeType::kRouter && !applies_extra_rule(source, binding)) {
+    if (!arguments.find(config::kRuleArgument) || takes_extra_rules(source)) return {};
+    return {"x-rule has no effect on an exchange of type " +
+            std::string(exchange_type_name(source))};
+  }
   if (const auto rule = arguments.find(config::kRuleArgument))
     return config::rule::warnings(rule->payload);
   for (const auto& entry : arguments) {
@@ -96,20 +105,29 @@ std::vector<RuleAdvice> advise_on_rules(const ExchangeSpec& router,
   constexpr std::size_t kAdviceMax = 20;
   // The fields cache values under names that point into the rules, so the rules must outlive them.
   std::vector<config::rule::Expression> rules;
+  const ExchangeType type = routing_type(router);
   MessageFields message;
-  message.show(request, router.router.body_bytes_max, router.router.decompresses);
+  FieldAdvisor fields(message);
+  message.forget(request.work_max);
   std::vector<RuleAdvice> all;
   for (const Binding& binding : bindings) {
     const auto text = protocol::FieldTable(binding.arguments).find(config::kRuleArgument);
     std::string error;
-    auto rule = text ? config::rule::parse(text->payload, &error) : std::nullopt;
-    std::vector<std::string> advice = binding_warnings(binding);
+    const bool applies = type == ExchangeType::kRouter || applies_extra_rule(type, binding);
+    auto rule = text && applies ? config::rule::parse(text->payload, &error) : std::nullopt;
+    std::vector<std::string> advice = binding_warnings(binding, type);
     if (rule && rule->dialect == config::rule::Dialect::kNative) {
       rules.push_back(std::move(*rule));
+      message.show(request, router.router.body_bytes_max, router.router.decompresses);
       for (const auto& mismatch : find_type_mismatches(rules.back(), message)) {
         advice.push_back(describe_mismatch(mismatch));
       }
       find_dotted_headers(rules.back(), message, &advice);
+      if (advice.empty() && !holds(rules.back(), message)) {
+        if (const BodyProblem problem = message.body_problem(); problem != BodyProblem::kNone)
+          advice.emplace_back(describe_body_problem(problem));
+        fields.advise(rules.back(), &advice);
+      }
     }
     for (auto one = advice.begin(); one != advice.end(); ++one) {
       if (std::find(advice.begin(), one, *one) == one) all.push_back({&binding, *one});

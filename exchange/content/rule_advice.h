@@ -24,12 +24,13 @@ bool resembles_rule_argument(std::string_view name);
 // For a binding without x-rule: returns the rule that its author has put into a misspelt argument
 // or into the routing key. The result points into the binding.
 std::optional<std::string_view> misplaced_rule(const Binding& binding);
-// Returns the warnings of a router's binding that do not depend on a message. Any thread.
-std::vector<std::string> binding_warnings(const Binding& binding);
+// Returns the warnings of a binding that do not depend on a message. Any thread.
+std::vector<std::string> binding_warnings(const Binding& binding,
+                                          ExchangeType source = ExchangeType::kRouter);
 
-// For the route tester: returns the warnings of a router's rules, and what goes wrong when they are
-// applied to this message. The result has at most 20 entries. All rules share one work budget, and
-// those beyond it get only their warnings. Any thread.
+// For the route tester: returns the warnings of an exchange's rules, and what goes wrong when they
+// are applied to this message. The result has at most 20 entries. All rules share one work budget,
+// and those beyond it get only their warnings. Any thread.
 std::vector<RuleAdvice> advise_on_rules(const ExchangeSpec& router,
                                         const std::vector<Binding>& bindings,
                                         const RouteRequest& request);

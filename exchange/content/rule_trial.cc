@@ -14,8 +14,8 @@ namespace leveret::exchange {
 namespace trials {
 namespace {
 
-Recipient as_recipient(const Binding& draft) {
-  return Recipient(BoundKey{
+std::unique_ptr<Recipient> as_recipient(const Binding& draft) {
+  return std::make_unique<Recipient>(BoundKey{
       .routing_key = {},
       .arguments = SharedString(draft.arguments),
       .destination = draft.to_exchange ? Destination::exchange({}) : Destination::queue({}),
@@ -29,6 +29,7 @@ void read_fields(const config::rule::Expression& part, MessageFields& message,
   constexpr std::size_t kTextBytesMax = 100;
   for (const auto& operand : part.operands) read_fields(operand, message, fields);
   if (!part.field || part.field->has_each || fields->size() == kFieldsMax) return;
+  if (part.field->kind == config::rule::Field::Kind::kBodyBytes) return;
   const std::string& name = part.field->spelling;
   if (std::any_of(fields->begin(), fields->end(), [&](const auto& it) { return it.name == name; }))
     return;
@@ -56,7 +57,7 @@ std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, std::string_view
   if (router == nullptr) return std::nullopt;
   // The fields cache values under names that point into the rules, so the draft must outlive them.
   std::unique_ptr<const Recipient> drafted;
-  if (draft != nullptr) drafted = std::make_unique<const Recipient>(trials::as_recipient(*draft));
+  if (draft != nullptr) drafted = trials::as_recipient(*draft);
   MatchContext context;
   MessageFields& message = context.fields;
   std::vector<const Recipient*> matching =
@@ -72,7 +73,7 @@ std::optional<RuleTrial> try_rules(const RouteSnapshot& routes, std::string_view
   trial.matches.reserve(matching.size());
   for (const Recipient* recipient : matching) {
     trial.matches.push_back({recipient->to_binding(router_name), recipient == drafted.get(),
-                             router->chooses_one() && recipient != matching.front()});
+                             router->outranks(*matching.front(), *recipient)});
   }
   std::stable_sort(trial.matches.begin(), trial.matches.end(), [](const auto& a, const auto& b) {
     return std::tie(a.is_outranked, b.is_draft) < std::tie(b.is_outranked, a.is_draft);

@@ -53,6 +53,7 @@ SubscriptionChange plan_subscription(const RouteBuilder& routes, const ExchangeS
       if (!all_go) change.unbind.push_back(std::move(before));
     }
     if (message.op == Op::kUnsubscribe) continue;
+    if (router.router.conflict == config::Conflict::kLatest) wanted.ordinal = 0;
     if (auto conflict = check_conflict(routes, router, wanted))
       return {{}, {}, std::move(conflict)};
     change.bind.push_back(std::move(wanted));

@@ -60,6 +60,14 @@ MaybeError read_send_header(const Header& header, BasicProperties* properties,
   } else if (name == "message-id") {
     return Error{"Invalid header",
                  "The broker sets the header 'message-id'. Use 'amqp-message-id' for your own id."};
+  } else if (name == "CC" || name == "BCC") {
+    std::string keys;
+    for (const std::string& key : split_words(value, ",")) {
+      const std::size_t first = key.find_first_not_of(' ');
+      if (first != key.npos)
+        append_array_string(keys, key.substr(first, key.find_last_not_of(' ') + 1 - first));
+    }
+    others->array(name, keys);
   } else if (name.size() > kShortStringMax || !valid_utf8(name)) {
     return Error{"Invalid header", "The name of the header " + in_quotes(name) +
                                        " must be UTF-8 of 255 bytes at most."};

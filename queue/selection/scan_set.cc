@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "config/rule/expression_parts.h"
 #include "queue/selection/selector.h"
 
 namespace leveret::queue {
@@ -20,9 +21,10 @@ std::uint64_t id_of(const ConsumerGroup& group) {
   return reinterpret_cast<std::uintptr_t>(&group);
 }
 
-std::vector<config::rule::IndexPath> paths_of(const ConsumerGroup& group) {
-  if (!group.selector) return {{.decides = true}};
-  return config::rule::index_paths(*group.selector->rule);
+const config::rule::Expression& rule_of(const ConsumerGroup& group) {
+  static const config::rule::Expression kAlways =
+      config::rule::constant(config::rule::Value::of_boolean(true));
+  return group.selector ? *group.selector->rule : kAlways;
 }
 
 // `count` is the number of groups that have the flag.
@@ -46,13 +48,13 @@ ScanSet::~ScanSet() {
 
 void ScanSet::add(Group& group) {
   const scan_sets::GroupEntry entry{{.id = scan_sets::id_of(group)}, &group};
-  index_.add(std::make_shared<scan_sets::GroupEntry>(entry), scan_sets::paths_of(group));
+  index_.add_rule(std::make_shared<scan_sets::GroupEntry>(entry), scan_sets::rule_of(group));
   if (group.selector) ++rules_;
   update(group);
 }
 
 void ScanSet::remove(Group& group) {
-  index_.remove(scan_sets::id_of(group), scan_sets::paths_of(group));
+  index_.remove_rule(scan_sets::id_of(group), scan_sets::rule_of(group));
   if (group.selector) --rules_;
   set_sharing(group, false);
   std::erase(listed_, &group);

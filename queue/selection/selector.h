@@ -33,6 +33,8 @@ class FieldReader {
                                                    std::uint32_t /*delivery_count*/) {
     return open(message);
   }
+  // Whether a rule has needed the body of the open message, and that is too large.
+  virtual bool has_refused_large_body() { return false; }
   // Reads a field of a body that is too large for rules, and spends the work. Returns NULL for
   // other fields and bodies. The result is valid until the next call, and only while `message`
   // lives.

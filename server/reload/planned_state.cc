@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/model/router_binding.h"
 #include "exchange/types/delayed.h"
 #include "server/core/control/file_drift.h"
 #include "server/core/control/rows.h"
@@ -65,6 +66,9 @@ const std::vector<exchange::Binding>& PlannedState::bindings_from(const PlanName
 bool PlannedState::is_certain(const std::string& vhost, const exchange::Binding& binding,
                               const std::optional<std::string>& key) const {
   const std::string_view type = type_of({vhost, binding.source});
+  if (!binding.ignores_rule &&
+      config::has_extra_rule(type, protocol::FieldTable(binding.arguments)))
+    return false;
   return type == "fanout" || (type == "topic" && binding.routing_key == "#") ||
          ((type == "topic" || type == "direct") && binding.routing_key == key);
 }

@@ -26,12 +26,12 @@ extern "C" int leveret_fuzz_json_body(const std::uint8_t* data, std::size_t size
   for (const config::rule::Expression& any : lists->operands) {
     exchange::JsonBody fresh;
     fresh.open(text, budget);
-    std::vector<config::rule::Value> a;
-    std::vector<config::rule::Value> b;
+    config::rule::ElementStorage a;
+    config::rule::ElementStorage b;
     used.find_each(*any.operands[1].field, budget, &a);
     fresh.find_each(*any.operands[1].field, budget, &b);
     if (budget.exceeded()) return 0;
-    LEVERET_ASSERT(std::ranges::equal(a, b, [](const auto& one, const auto& other) {
+    LEVERET_ASSERT(std::ranges::equal(a.values, b.values, [](const auto& one, const auto& other) {
       return one.kind == other.kind && one.integer == other.integer && one.text == other.text;
     }));
   }

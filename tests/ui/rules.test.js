@@ -83,7 +83,7 @@ async function typos(it) {
 }
 
 async function costs(it) {
-  await it.api('POST', 'routers/%2F/risk/rules', { destination: 'review', rule: "body LIKE '%urgent%'" });
+  await it.api('POST', 'routers/%2F/risk/rules', { destination: 'review', rule: "body NOT LIKE '%urgent%'" });
   await it.visit('exchange', ROUTER);
   await it.sees(/Evaluations per message\s*\d/);
   await it.sees('The index does not cover 1 rule.');

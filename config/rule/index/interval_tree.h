@@ -37,6 +37,22 @@ class IntervalTree {
     return node != nullptr;
   }
 
+  // The number of intervals that overlap this one. A small number is exact. A large one is
+  // estimated from the top of the tree, which is a random sample of all `size` intervals.
+  std::size_t overlaps(Point low, Point high, std::size_t size) const {
+    constexpr std::size_t kExactMax = 32;
+    constexpr int kSampleDepth = 5;
+    const std::size_t counted = count_overlaps(root_.get(), low, high, kExactMax);
+    if (counted < kExactMax) return counted;
+    std::size_t sampled = 0;
+    std::size_t found = 0;
+    visit_top(root_.get(), kSampleDepth, [&](const Node& node) {
+      ++sampled;
+      if (node.overlaps(low, high)) ++found;
+    });
+    return std::max(counted, size * found / std::max<std::size_t>(sampled, 1));
+  }
+
   // Calls edit(&item), with a new item if the interval is missing. `edit` returns the ranks of the
   // item, or nothing to remove it.
   template <typename Edit>
@@ -58,6 +74,7 @@ class IntervalTree {
         : weight(static_cast<std::uint32_t>(hash(from, hash(to, 0)))), low(from), high(to) {}
 
     bool is(Point from, Point to) const { return low == from && high == to; }
+    bool overlaps(Point from, Point to) const { return reaches(high, from) && reaches(to, low); }
     bool is_after(Point from, Point to) const { return from == low ? to < high : from < low; }
     void update() {
       const Bound* top = &high;
@@ -118,6 +135,23 @@ class IntervalTree {
     inner.swap(*slot);
     node.update();
     (*slot)->update();
+  }
+
+  static std::size_t count_overlaps(const Node* node, Point low, Point high, std::size_t most) {
+    if (node == nullptr || most == 0 || !reaches(node->highest, low)) return 0;
+    std::size_t count = node->overlaps(low, high) ? 1 : 0;
+    count += count_overlaps(node->left.get(), low, high, most - count);
+    if (reaches(high, node->low))
+      count += count_overlaps(node->right.get(), low, high, most - count);
+    return count;
+  }
+
+  template <typename Visit>
+  static void visit_top(const Node* node, int depth, const Visit& visit) {
+    if (node == nullptr || depth == 0) return;
+    visit(*node);
+    visit_top(node->left.get(), depth - 1, visit);
+    visit_top(node->right.get(), depth - 1, visit);
   }
 
   static Ref<Node> join(Ref<Node> before, Ref<Node> behind) {

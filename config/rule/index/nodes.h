@@ -9,6 +9,7 @@
 
 #include "config/rule/index/interval_tree.h"
 #include "config/rule/index/rule_index.h"
+#include "config/rule/index/word_filter.h"
 #include "protocol/base/persistent/string_map.h"
 
 // The parts of a RuleIndex, for the sources of this folder only. No part in an index is empty.
@@ -34,6 +35,8 @@ struct NodesByConstant {
   static Lookup normalize(const rule::Value& value) {
     using Kind = rule::Value::Kind;
     if (value.kind != Kind::kReal) return {value.kind, value.integer, value.text};
+    // Wide integers may collide here, so their paths do not decide a rule.
+    if (value.integer != 0) return {Kind::kNull, static_cast<std::int64_t>(value.wide()), {}};
     if (value.real >= -0x1p63 && value.real < 0x1p63 && value.real == std::trunc(value.real))
       return {Kind::kInteger, static_cast<std::int64_t>(value.real), {}};
     return {Kind::kReal, std::bit_cast<std::int64_t>(value.real), {}};
@@ -48,6 +51,10 @@ struct NodesByConstant {
   }
 };
 
+struct ConstantsByConstant : NodesByConstant {
+  using Value = Key;
+};
+
 // The edges of a node that test one subject.
 struct IndexBranch : RefCounted {
   using TextRanges = IntervalTree<std::string, Ref<IndexNode>>;
@@ -58,13 +65,19 @@ struct IndexBranch : RefCounted {
   }
 
   std::uint32_t edge_count = 0;
+  std::uint32_t word_count = 0;
   std::size_t text_bytes_max = 0;  // No constant or bound is longer.
   Subject subject;
   PersistentMap<NodesByConstant> equal;
-  Ref<IndexNode> not_null;
+  // If the edges are lists: for each of their values, the key of its edge in `equal`.
+  PersistentMap<ConstantsByConstant> list_values;
+  // For Test::kNull if the subject says so, and otherwise for Test::kNotNull.
+  Ref<IndexNode> presence;
   IntervalTree<double, Ref<IndexNode>> numbers;
   TextRanges texts;
   TextRanges reversed_texts;
+  StringMap<Ref<IndexNode>> words;
+  Ref<WordFilter> word_filter;  // Null while it is faster to search for each word.
 };
 
 // Branches, arranged by the member names that lead to their fields. The root has a member for the

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
+#include <numeric>
 #include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
 
 #include "config/rule/evaluate.h"
+#include "config/rule/index/word_filter.h"
 #include "config/rule/like.h"
 
 namespace leveret::config::rule {
@@ -21,6 +23,8 @@ using Test = IndexCondition::Test;
 // AND multiplies the numbers of paths of its operands, up to this limit. Beyond it conditions are
 // left out, which is safe because it only adds candidates.
 constexpr std::size_t kProductMax = 64;
+// Each word of a pattern can cost a pass over the text.
+constexpr std::size_t kWordsMax = 3;
 // The end of a range of texts that has no upper bound. It follows kAboveAllText.
 constexpr std::string_view kNoEnd = "\xFF\xFF";
 
@@ -39,12 +43,10 @@ Paths only(IndexCondition condition, bool decides = true) {
   return paths;
 }
 
-const Expression* find_part(const Expression& in, Operator op) {
-  if (in.op == op) return &in;
-  for (const Expression& operand : in.operands) {
-    if (const Expression* found = find_part(operand, op)) return found;
-  }
-  return nullptr;
+// Finds the parts that read the message.
+void find_sources(Expression& in, std::vector<Expression*>* found) {
+  if (in.op == Operator::kField || in.op == Operator::kElement) found->push_back(&in);
+  for (Expression& operand : in.operands) find_sources(operand, found);
 }
 
 // Whether the part has an operator from `first` to `last`.
@@ -53,22 +55,13 @@ bool has_operator(const Expression& part, Operator first, Operator last) {
   return (part.op >= first && part.op <= last) || std::ranges::any_of(part.operands, has_it);
 }
 
-Expression copy_of(const Expression& part) {
-  Expression copy{part.op, part.depth, part.dialect, part.constant, nullptr, part.field, {}};
-  if (part.text) {
-    copy.text = std::make_unique<const std::string>(*part.text);
-    copy.constant.text = *copy.text;
-  }
-  copy.operands.reserve(part.operands.size());
-  for (const Expression& operand : part.operands) copy.operands.push_back(copy_of(operand));
-  return copy;
-}
-
-void add_condition(const IndexCondition& more, bool is_same_element, IndexPath* path) {
+void add_condition(const IndexCondition& more, IndexPath* path) {
   // Two ranges on a field with [*] may be met by different elements.
-  const bool may_merge = more.is_range() && (is_same_element || !more.subject.field->has_each);
+  const bool may_merge =
+      more.is_range() && (more.subject.picked_by != 0 || !more.subject.field->has_each);
   for (IndexCondition& known : path->conditions) {
-    if (!may_merge || known.test != more.test) continue;
+    if (!may_merge || known.test != more.test || known.subject.picked_by != more.subject.picked_by)
+      continue;
     if (known.subject.key.view() != more.subject.key.view()) continue;
     known.low = std::max(known.low, more.low);
     known.high = std::min(known.high, more.high);
@@ -76,19 +69,29 @@ void add_condition(const IndexCondition& more, bool is_same_element, IndexPath* 
     if (more.text_end.view() < known.text_end.view()) known.text_end = more.text_end;
     return;
   }
-  if (is_same_element && !path->conditions.empty()) path->decides = false;
   if (path->conditions.size() < IndexPath::kConditionsMax) return path->conditions.push_back(more);
   path->decides = false;
-  IndexCondition& widest =
-      *std::ranges::max_element(path->conditions, {}, &IndexCondition::breadth);
-  if (more.breadth() < widest.breadth()) widest = more;
+}
+
+bool has_list(const Paths& term) {
+  return std::ranges::any_of(term, [](const IndexPath& path) {
+    return std::ranges::any_of(path.conditions, [](const auto& it) { return it.list != nullptr; });
+  });
+}
+
+void put_behind_lists(Paths& term) {
+  if (term.size() == 1) return;
+  for (IndexPath& path : term) {
+    for (IndexCondition& it : path.conditions) it.follows_lists = it.test == Test::kEqual;
+  }
 }
 
 // Finds the paths of a rule, or of the condition of a kAny.
 class Planner final : private FieldSource {
  public:
-  // `list` is the field of the kAny, or null.
-  explicit Planner(std::shared_ptr<const Field> list) : list_(std::move(list)) {}
+  // `list` is the field of a kAny without a variable, or null.
+  Planner(std::shared_ptr<const Field> list, const RankTerms& rank)
+      : list_(std::move(list)), rank_(rank) {}
 
   Paths paths_of(const Expression& rule) {
     const std::vector<Expression>& operands = rule.operands;
@@ -97,7 +100,9 @@ class Planner final : private FieldSource {
         return holds(rule, *this) ? always() : undecided();
       case Operator::kField:
       case Operator::kElement:
-        return equality(subject_of(rule), Value::of_boolean(true));
+      case Operator::kUnpack:
+      case Operator::kExists:
+        return equality(as_subject(rule), Value::of_boolean(true));
       case Operator::kEqual:
       case Operator::kIn:
       case Operator::kOr:
@@ -118,7 +123,9 @@ class Planner final : private FieldSource {
       case Operator::kAnd:
         return conjunction(rule);
       case Operator::kAny:
-        return Planner(operands[1].field).paths_of(operands[0]);
+        return any_element(rule);
+      case Operator::kIsNull:
+        return absence(operands[0], /*decides=*/true);
       default:
         return undecided();
     }
@@ -134,19 +141,48 @@ class Planner final : private FieldSource {
     return part.op < Operator::kEqual ? compute(part, {}, *this) : Value{};
   }
 
+  Paths any_element(const Expression& any) const {
+    const Expression& list = any.operands[1];
+    Paths paths =
+        Planner(any.variable == 0 ? list.field : nullptr, rank_).paths_of(any.operands[0]);
+    for (IndexPath& path : paths) {
+      // In the index, each condition may be met by another element.
+      if (any.variable != 0 || path.conditions.size() > 1) path.decides = false;
+      for (IndexCondition& condition : path.conditions) condition.subject.picked_by = 0;
+    }
+    return paths;
+  }
+
   std::optional<Subject> subject_of(const Expression& part) const {
-    if (part.op >= Operator::kEqual) return std::nullopt;
-    const Expression* source = find_part(part, list_ ? Operator::kElement : Operator::kField);
-    if (source == nullptr) return std::nullopt;
+    return part.op < Operator::kEqual ? as_subject(part) : std::nullopt;
+  }
+
+  // REQUIRES: the condition on the part cannot be met if one of its fields is missing.
+  std::optional<Subject> as_subject(Expression part) const {
+    std::vector<Expression*> sources;
+    find_sources(part, &sources);
+    const auto is_element = [](const Expression* it) {
+      return it->op == Operator::kElement || it->variable != 0;
+    };
+    const auto elements = std::ranges::count_if(sources, is_element);
+    if (sources.empty() || elements > 1) return std::nullopt;
+    Expression* source =
+        elements == 0 ? sources.front() : *std::ranges::find_if(sources, is_element);
+    if (list_ && source->op != Operator::kElement) return std::nullopt;
     Subject subject = Subject::of(list_ ? list_ : source->field);
+    if (elements > 0) {
+      subject.picked_by = static_cast<std::uint8_t>(1 + source->variable);
+      *source = {};
+      source->op = Operator::kElement;
+    }
     if (source == &part) return subject;
     // The index computes each subject in full, whatever the rule's other terms say. With
     // arithmetic, every rule may have a subject of its own, so that must not read a whole array or
     // text.
     if (has_operator(part, Operator::kAdd, Operator::kRemainder) &&
-        (list_ || has_operator(part, Operator::kLength, Operator::kUpper)))
+        (elements > 0 || has_operator(part, Operator::kLength, Operator::kSubstring)))
       return std::nullopt;
-    subject.function = std::make_shared<const Expression>(copy_of(part));
+    subject.function = std::make_shared<const Expression>(part);
     subject.key = SharedString(exact_key(part).append(subject.key.view()));
     return subject;
   }
@@ -164,10 +200,26 @@ class Planner final : private FieldSource {
   static Paths equality(const std::optional<Subject>& subject, const Value& value) {
     if (!subject || value.kind == Value::Kind::kNull || value.kind == Value::Kind::kOpaque)
       return undecided();
-    return only(IndexCondition::equal(*subject, value));
+    return only(IndexCondition::equal(*subject, value), !value.is_wide());
   }
 
-  Paths negation(const Expression& negated) const {
+  Paths absence(const Expression& part, bool decides) const {
+    std::optional<Subject> subject = subject_of(part);
+    if (!subject || subject->function) return undecided();
+    subject->expects_null = true;
+    subject->key = SharedString(std::string("null ").append(subject->key.view()));
+    return only({*subject, Test::kNull}, decides);
+  }
+
+  Paths negation(const Expression& negated) {
+    const std::vector<Expression>& operands = negated.operands;
+    if (negated.op == Operator::kExists) return absence(operands[0], /*decides=*/false);
+    if (negated.op == Operator::kIsDistinct) return alternatives(negated);
+    if (negated.op == Operator::kBetween && negated.dialect == Dialect::kNative) {
+      const Paths sides{ordered(operands[0], operands[1], true).front(),
+                        ordered(operands[2], operands[0], true).front()};
+      return sides[0].conditions.empty() || sides[1].conditions.empty() ? undecided() : sides;
+    }
     if (negated.op != Operator::kIsNull) return undecided();
     const std::optional<Subject> subject = subject_of(negated.operands[0]);
     return subject ? only({*subject, Test::kNotNull}) : undecided();
@@ -206,7 +258,7 @@ class Planner final : private FieldSource {
     return only(std::move(range));
   }
 
-  Paths like(const std::optional<Subject>& subject, std::string_view pattern) const {
+  static Paths like(const std::optional<Subject>& subject, std::string_view pattern) {
     if (!subject) return undecided();
     const std::string_view prefix = like_prefix(pattern);
     if (prefix == pattern) return equality(subject, Value::of_text(pattern));
@@ -214,22 +266,34 @@ class Planner final : private FieldSource {
     Paths paths =
         both(starts_with(*subject, Test::kTextRange, std::string(prefix)),
              starts_with(*subject, Test::kReversedTextRange, {suffix.rbegin(), suffix.rend()}));
-    pattern.remove_prefix(prefix.size());
-    pattern.remove_suffix(suffix.size());
-    paths.front().decides = prefix.empty() != suffix.empty() && pattern == *compile_like("%", "");
+    std::vector<std::string_view> words = like_inner_words(pattern);
+    std::ranges::stable_sort(words, std::greater(), &std::string_view::size);
+    words.resize(std::min(words.size(), kWordsMax));
+    for (std::string_view word : words) {
+      for (; !word.empty(); word.remove_prefix(std::min(word.size(), WordFilter::kWordBytesMax))) {
+        add_condition({.subject = *subject,
+                       .test = Test::kWord,
+                       .text_low = SharedString(word.substr(0, WordFilter::kWordBytesMax))},
+                      &paths.front());
+      }
+    }
+    const std::string any = *compile_like("%", "");
+    paths.front().decides =
+        paths.front().conditions.size() == 1 &&
+        (pattern == std::string(prefix) + any || pattern == any + std::string(suffix) ||
+         (!words.empty() && pattern == any + std::string(words.front()) + any));
     return paths;
   }
 
-  Paths both(const Paths& a, const Paths& b) const {
-    if (a.size() * b.size() > std::max({kProductMax, a.size(), b.size()}))
-      return both(a.size() < b.size() ? b : a, undecided());
+  static bool fits(std::size_t a, std::size_t b) { return a * b <= std::max({kProductMax, a, b}); }
+
+  static Paths both(const Paths& a, const Paths& b) {
     Paths product;
     for (const IndexPath& left : a) {
       for (const IndexPath& right : b) {
         IndexPath& path = product.emplace_back(left);
         path.decides &= right.decides;
-        for (const IndexCondition& more : right.conditions)
-          add_condition(more, list_ != nullptr, &path);
+        for (const IndexCondition& more : right.conditions) add_condition(more, &path);
       }
     }
     return product;
@@ -252,33 +316,52 @@ class Planner final : private FieldSource {
     return all;
   }
 
+  static std::size_t longest(const Paths& paths) {
+    std::size_t most = 0;
+    for (const IndexPath& path : paths) most = std::max(most, path.conditions.size());
+    return most;
+  }
+
   Paths conjunction(const Expression& rule) {
-    // Simple terms are kept apart, so that the limit of the product never leaves them out.
-    Paths simple = always();
-    std::vector<Paths> lists;
-    for (const Expression& operand : rule.operands) {
-      Paths part = paths_of(operand);
-      if (part.size() == 1) {
-        simple = both(simple, part);
-      } else {
-        lists.push_back(std::move(part));
-      }
-    }
+    std::vector<Paths> terms;
+    terms.reserve(rule.operands.size());
+    for (const Expression& operand : rule.operands) terms.push_back(paths_of(operand));
+    std::vector<std::size_t> chosen(terms.size());
+    std::iota(chosen.begin(), chosen.end(), 0);
+    if (fitting(terms, chosen).size() < terms.size()) chosen = fitting(terms, rank_(terms));
+    if (std::ranges::any_of(terms, has_list)) std::ranges::for_each(terms, put_behind_lists);
     // A long list comes last, so that it is not copied for each of the others.
-    std::stable_sort(lists.begin(), lists.end(),
-                     [](const Paths& a, const Paths& b) { return a.size() < b.size(); });
-    Paths product = always();
-    for (const Paths& list : lists) product = both(product, list);
-    return both(simple, product);
+    std::ranges::sort(chosen, {}, [&](std::size_t i) { return std::pair(terms[i].size(), i); });
+    Paths product = chosen.size() == terms.size() ? always() : undecided();
+    for (const std::size_t i : chosen) product = both(product, terms[i]);
+    return product;
+  }
+
+  // Takes the terms in this order, and skips those that would exceed a limit.
+  static std::vector<std::size_t> fitting(const std::vector<Paths>& terms,
+                                          const std::vector<std::size_t>& order) {
+    std::vector<std::size_t> chosen;
+    std::size_t paths = 1;
+    std::size_t conditions = 0;
+    for (const std::size_t i : order) {
+      const std::size_t more = longest(terms[i]);
+      if (!fits(paths, terms[i].size()) || conditions + more > IndexPath::kConditionsMax) continue;
+      paths *= terms[i].size();
+      conditions += more;
+      chosen.push_back(i);
+    }
+    return chosen;
   }
 
   const std::shared_ptr<const Field> list_;
+  const RankTerms& rank_;
 };
 
 // Among equals the body comes last, so that it is not parsed for rules that a header excludes.
 auto position_of(const IndexCondition& condition) {
-  return std::tuple(condition.is_range(), condition.breadth(),
-                    condition.subject.field->reads_body(), condition.subject.key.view());
+  return std::tuple(condition.is_movable(), condition.breadth(), condition.test == Test::kWord,
+                    condition.follows_lists, condition.subject.field->reads_body(),
+                    condition.subject.key.view());
 }
 
 }  // namespace
@@ -298,7 +381,8 @@ IndexCondition IndexCondition::equal(Subject subject, const Value& value) {
 
 double IndexCondition::breadth() const {
   constexpr double kNarrowMax = 0.25;
-  if (!is_range()) return test == Test::kEqual ? 0 : kNarrowMax;
+  if (!is_movable()) return test == Test::kEqual ? 0 : kNarrowMax;
+  if (!is_range()) return 1;
   if (test != Test::kNumberRange)
     return text_low.empty() || text_end.view() == planning::kNoEnd ? 1 : 0;
   if (std::isinf(low) || std::isinf(high)) return 1;
@@ -307,11 +391,11 @@ double IndexCondition::breadth() const {
   return share < kNarrowMax ? std::max(share, 0.0) : 1;
 }
 
-std::vector<IndexPath> index_paths(const Expression& rule) {
-  std::vector<IndexPath> paths = planning::Planner(nullptr).paths_of(rule);
+std::vector<IndexPath> index_paths(const Expression& rule, const RankTerms& rank) {
+  std::vector<IndexPath> paths = planning::Planner(nullptr, rank).paths_of(rule);
   for (IndexPath& path : paths) {
     std::ranges::sort(path.conditions, {}, planning::position_of);
-    // The index rounds unsigned numbers that the dialects tell apart.
+    // The index follows the type rules of the native language.
     if (rule.dialect != Dialect::kNative) path.decides = false;
   }
   return paths;

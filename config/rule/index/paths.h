@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <string_view>
@@ -25,12 +26,18 @@ struct Subject {
   std::shared_ptr<const Field> field;
   std::shared_ptr<const Expression> function;  // Null for the field itself.
   SharedString key;                            // Equal for equal subjects.
+  // It is for Test::kNull, so it is read even if the message lacks the field. Its key says so.
+  bool expects_null = false;
+  // While the condition of a kAny is planned: 1 + the variable that picks one of the values, or 0.
+  std::uint8_t picked_by = 0;
 };
 
 struct IndexCondition {
   enum class Test : std::uint8_t {
     kEqual,
     kNotNull,
+    kNull,
+    kWord,  // The text contains `text_low`.
     kNumberRange,
     kTextRange,
     kReversedTextRange,  // The text is read from its end, which makes a suffix a range.
@@ -39,10 +46,12 @@ struct IndexCondition {
   // Copies the text of `value`. Opaque values are equal if their `integer` and `text` are.
   static IndexCondition equal(Subject subject, const Value& value);
 
+  // Whether the index chooses its place in a path, from the rules that it already has.
+  bool is_movable() const { return test >= Test::kNull; }
   bool is_range() const { return test >= Test::kNumberRange; }
   // Estimates the share of messages that meet the condition, from 0 to 1.
   double breadth() const;
-  bool is_wide() const { return breadth() == 1; }
+  bool is_wide() const { return is_range() && breadth() == 1; }
 
   Subject subject;
   Test test = Test::kNotNull;
@@ -52,9 +61,13 @@ struct IndexCondition {
   double high = std::numeric_limits<double>::infinity();
   SharedString text_low = {};
   SharedString text_end = {};  // The first text after the range.
+  // For a kEqual that stands for a list: an equality for each of its values. See SharedLists.
+  std::shared_ptr<const std::vector<IndexCondition>> list = {};
+  bool follows_lists =
+      false;  // It is one of several alternatives, which must not each copy a list.
 };
 
-// A conjunction of conditions. Ranges follow the other conditions, and wide ranges come last.
+// A conjunction of conditions. The movable ones follow the others, the narrowest first.
 struct IndexPath {
   static constexpr std::size_t kConditionsMax = 12;
 
@@ -66,8 +79,13 @@ struct IndexPath {
   bool may_end_early = false;
 };
 
+// Gets the paths of each term of an AND that is too large for the index. Returns the positions of
+// the terms, the most selective first. The last ones are then left out. It may replace a term by an
+// equivalent one.
+using RankTerms = std::function<std::vector<std::size_t>(std::vector<std::vector<IndexPath>>&)>;
+
 // Returns at least one path. A message that matches the rule meets one of them, and every message
-// meets a path without conditions. The same rule always gives the same paths.
-std::vector<IndexPath> index_paths(const Expression& rule);
+// meets a path without conditions. The same rule and ranks always give the same paths.
+std::vector<IndexPath> index_paths(const Expression& rule, const RankTerms& rank);
 
 }  // namespace leveret::config::rule

@@ -25,9 +25,10 @@ Part& editable(Ref<Part>* slot) {
 }
 
 // Returns the name under which a FieldTree has the field at this depth, or nothing at the end.
-std::optional<std::string_view> member_name(const Field& field, std::size_t depth) {
+std::optional<std::string_view> member_name(const Subject& subject, std::size_t depth) {
+  const Field& field = *subject.field;
   const bool is_header = field.kind == Field::Kind::kHeader;
-  if (!is_header && field.path.empty()) return std::nullopt;
+  if (subject.expects_null || (!is_header && field.path.empty())) return std::nullopt;
   if (depth == 0) return field.reads_body() ? "body" : "headers";
   if (is_header && depth == 1) return field.name;
   if (depth > field.path.size()) return std::nullopt;
@@ -40,7 +41,7 @@ const IndexBranch* find_branch(const IndexNode& node, const Subject& subject) {
     return node.branch.get();
   const FieldTree* tree = node.more_branches.get();
   for (std::size_t depth = 0; tree != nullptr; ++depth) {
-    const auto name = member_name(*subject.field, depth);
+    const auto name = member_name(subject, depth);
     if (!name) {
       const Ref<IndexBranch>* branch = tree->branches.find(subject.key.view());
       return branch == nullptr ? nullptr : branch->get();
@@ -55,13 +56,14 @@ bool has_edge(const IndexBranch* branch, const IndexCondition& edge) {
   if (branch == nullptr) return false;
   if (edge.test == Test::kEqual)
     return branch->equal.find(NodesByConstant::normalize(edge.value)) != nullptr;
-  if (edge.test == Test::kNotNull) return branch->not_null != nullptr;
+  if (edge.test == Test::kWord) return branch->words.find(edge.text_low.view()) != nullptr;
+  if (!edge.is_range()) return branch->presence != nullptr;
   if (edge.test == Test::kNumberRange) return branch->numbers.contains(edge.low, edge.high);
   return (edge.test == Test::kTextRange ? branch->texts : branch->reversed_texts)
       .contains(edge.text_low.view(), edge.text_end.view());
 }
 
-// REQUIRES: a range leads to the node, so all of its own edges are ranges too.
+// REQUIRES: a range leads to the node, so all of its own edges are movable.
 Ranks ranks_below(const IndexNode& node) {
   // A change must not take time for each of many fields.
   constexpr std::int64_t kBranchesMax = 16;
@@ -69,6 +71,14 @@ Ranks ranks_below(const IndexNode& node) {
     return Ranks::unknown();
   Ranks ranks = node.more_ends.ranks();
   const auto include = [&ranks](const IndexBranch& branch) {
+    if (branch.presence) ranks.include(ranks_below(*branch.presence));
+    if (branch.word_count > kBranchesMax) {
+      ranks = Ranks::unknown();
+    } else {
+      branch.words.for_each([&ranks](const SharedString&, const Ref<IndexNode>& next) {
+        ranks.include(ranks_below(*next));
+      });
+    }
     ranks.include(branch.numbers.ranks());
     ranks.include(branch.texts.ranks());
     ranks.include(branch.reversed_texts.ranks());
@@ -79,18 +89,65 @@ Ranks ranks_below(const IndexNode& node) {
   return ranks;
 }
 
-// Chooses the wide range that is tested next. It should be one that many rules share, because one
-// test then excludes them all. So an existing edge wins, and then the subject with the fewest
-// edges. If each rule has its own price and all have `stock > 0`, the stock wins after a few rules.
-std::size_t choose_range(const IndexNode& node, Conditions ranges) {
+// Estimates how many others a message would follow together with this new edge.
+std::size_t crowding_of(const IndexNode& node, const IndexCondition& edge) {
+  const IndexBranch* branch = find_branch(node, edge.subject);
+  if (branch == nullptr) {
+    // Every message that reaches the node pays for each such subject.
+    constexpr std::int64_t kFewBranches = 16;
+    const bool is_always_read = edge.subject.expects_null || edge.subject.function;
+    const std::int64_t branches = node.more_branches ? node.more_branches->branch_count : 0;
+    if (!is_always_read || branches < kFewBranches) return 0;
+    // Chance decides among them, so a subject that many rules share soon gets its branch.
+    const auto count = static_cast<std::size_t>(branches);
+    return count + (std::hash<std::string_view>()(edge.subject.key.view()) + count * 7) % 16;
+  }
+  if (!edge.is_range()) return 0;
+  if (edge.test == Test::kNumberRange)
+    return branch->numbers.overlaps(edge.low, edge.high, branch->edge_count);
+  return (edge.test == Test::kTextRange ? branch->texts : branch->reversed_texts)
+      .overlaps(edge.text_low.view(), edge.text_end.view(), branch->edge_count);
+}
+
+// Chooses the movable condition that is tested next. An existing edge wins, because it costs a
+// message nothing more. Otherwise the edge wins that tells the most rules apart. If each rule has
+// its own prefix and a time window that overlaps the others, the prefix wins after a few rules.
+std::size_t choose_next(const IndexNode& node, Conditions all) {
   // A few rules keep the order of their paths, which has the cheaper fields first.
-  constexpr std::uint32_t kHeadStart = 2;
-  const auto cost = [&](const IndexCondition* range) {
-    const IndexBranch* branch = find_branch(node, range->subject);
-    const std::uint32_t edges = branch == nullptr ? 0 : branch->edge_count;
-    return std::pair(!has_edge(branch, *range), edges + (range == ranges[0] ? 0 : kHeadStart));
+  constexpr std::size_t kHeadStart = 2;
+  const auto cost = [&](const IndexCondition* edge) -> std::size_t {
+    if (has_edge(find_branch(node, edge->subject), *edge)) return 0;
+    return 1 + crowding_of(node, *edge) + (edge == all[0] ? 0 : kHeadStart);
   };
-  return static_cast<std::size_t>(std::ranges::min_element(ranges, {}, cost) - ranges.begin());
+  return static_cast<std::size_t>(std::ranges::min_element(all, {}, cost) - all.begin());
+}
+
+// Up to this many words are searched for one by one.
+constexpr std::uint32_t kUnfilteredWordsMax = 6;
+
+void note_new_word(IndexBranch& branch, std::string_view word) {
+  if (++branch.word_count <= kUnfilteredWordsMax) return;
+  if (branch.word_filter && !branch.word_filter->is_full())
+    return unshared(&branch.word_filter).add(word);
+  // This also forgets the words that have been removed.
+  branch.word_filter = new WordFilter(std::size_t{2} * branch.word_count);
+  branch.words.for_each(
+      [&](const SharedString& one, const Ref<IndexNode>&) { branch.word_filter->add(one.view()); });
+}
+
+void add_list_values(IndexBranch& branch, const std::vector<IndexCondition>& list,
+                     const NodesByConstant::Key& edge) {
+  for (const IndexCondition& one : list) {
+    const NodesByConstant::Lookup key = NodesByConstant::normalize(one.value);
+    const auto stored = [&] { return NodesByConstant::Key{key.kind, key.bits, one.text_low}; };
+    *branch.list_values.insert(key, stored).value = edge;
+    branch.text_bytes_max = std::max(branch.text_bytes_max, key.text.size());
+  }
+}
+
+void remove_list_values(IndexBranch& branch, const std::vector<IndexCondition>& list) {
+  for (const IndexCondition& one : list)
+    branch.list_values.erase(NodesByConstant::normalize(one.value));
 }
 
 // The insertion or removal of one path. Its functions create the parts that are missing, and drop
@@ -119,7 +176,7 @@ class Change {
     } else if (rest.empty() || ends_early) {
       add_end(node, end_.decides && rest.empty());
     } else {
-      if (rest[0]->is_wide()) std::swap(rest[0], rest[choose_range(node, rest)]);
+      if (rest[0]->is_movable()) std::swap(rest[0], rest[choose_next(node, rest)]);
       follow(node, rest);
     }
   }
@@ -142,7 +199,7 @@ class Change {
     if (node.end.entry && node.end.entry->id == id_) node.end = {};
     if (node.more_ends.contains(0, id_))
       node.more_ends.change(0, id_, [](PathEnd*) { return std::optional<Ranks>(); });
-    for (std::size_t i = 0; i < rest.size() && (i == 0 || rest[0]->is_wide()); ++i) {
+    for (std::size_t i = 0; i < rest.size() && (i == 0 || rest[0]->is_movable()); ++i) {
       if (!has_edge(find_branch(node, rest[i]->subject), *rest[i])) continue;
       std::swap(rest[0], rest[i]);
       follow(node, rest);
@@ -164,7 +221,7 @@ class Change {
     const Subject& subject = rest[0]->subject;
     FieldTree& tree = editable(slot);
     int added = 0;
-    if (const auto name = member_name(*subject.field, depth)) {
+    if (const auto name = member_name(subject, depth)) {
       if (!tree.example) tree.example = subject.field;
       const auto member = tree.members.insert(*name, [&] { return SharedString(*name); });
       added = change_tree(member.value, depth + 1, rest);
@@ -201,9 +258,21 @@ class Change {
     if (edge.test == Test::kEqual) {
       const NodesByConstant::Lookup key = NodesByConstant::normalize(edge.value);
       const auto stored = [&] { return NodesByConstant::Key{key.kind, key.bits, edge.text_low}; };
-      if (!change_child(branch.equal.insert(key, stored).value)) branch.equal.erase(key);
-    } else if (edge.test == Test::kNotNull) {
-      change_child(&branch.not_null);
+      const auto child = branch.equal.insert(key, stored);
+      if (child.fresh && edge.list) add_list_values(branch, *edge.list, stored());
+      if (!change_child(child.value)) {
+        branch.equal.erase(key);
+        if (edge.list) remove_list_values(branch, *edge.list);
+      }
+    } else if (edge.test == Test::kWord) {
+      const auto word = branch.words.insert(low, [&] { return edge.text_low; });
+      if (word.fresh) note_new_word(branch, low);
+      if (!change_child(word.value)) {
+        branch.words.erase(low);
+        if (--branch.word_count <= kUnfilteredWordsMax) branch.word_filter = nullptr;
+      }
+    } else if (!edge.is_range()) {
+      change_child(&branch.presence);
     } else if (edge.test == Test::kNumberRange) {
       branch.numbers.change(edge.low, edge.high, change_range);
     } else {
@@ -227,6 +296,16 @@ void intrusive_ptr_add_ref(const IndexNode* node) {
 
 void intrusive_ptr_release(const IndexNode* node) {
   if (node->release()) delete node;
+}
+
+bool RuleIndex::add_rule(const std::shared_ptr<const IndexEntry>& entry, const Expression& rule) {
+  const std::vector<IndexPath> paths = usage_.add(entry->id, rule);
+  add(entry, paths);
+  return std::ranges::all_of(paths, &IndexPath::decides);
+}
+
+void RuleIndex::remove_rule(std::uint64_t id, const Expression& rule) {
+  remove(id, usage_.remove(id, rule));
 }
 
 void RuleIndex::add(const std::shared_ptr<const IndexEntry>& entry,

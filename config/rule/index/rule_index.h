@@ -6,6 +6,7 @@
 
 #include "config/rule/index/paths.h"
 #include "config/rule/index/ranks.h"
+#include "config/rule/index/term_usage.h"
 #include "protocol/base/persistent/ref_counted.h"
 
 namespace leveret::config::rule {
@@ -30,6 +31,11 @@ struct IndexEntry {
 class RuleIndex {
  public:
   bool empty() const { return !root_; }
+  // Returns true if the index decides the rule, so that every visit of the entry is certain.
+  bool add_rule(const std::shared_ptr<const IndexEntry>& entry, const Expression& rule);
+  // REQUIRES: the entry was added with this rule.
+  void remove_rule(std::uint64_t id, const Expression& rule);
+
   void add(const std::shared_ptr<const IndexEntry>& entry, const std::vector<IndexPath>& paths);
   // REQUIRES: the entry was added with these paths.
   void remove(std::uint64_t id, const std::vector<IndexPath>& paths);
@@ -38,6 +44,7 @@ class RuleIndex {
   friend class IndexSearch;
 
   Ref<IndexNode> root_;
+  TermUsage usage_;
 };
 
 }  // namespace leveret::config::rule

@@ -125,11 +125,12 @@ class IndexSearch::Walk {
   }
 
   void follow(const IndexBranch& branch, const Value& value) {
-    if (value.kind == Value::Kind::kNull) return;
-    if (branch.not_null) visit_node(*branch.not_null);
+    if ((value.kind == Value::Kind::kNull) != branch.subject.expects_null) return;
+    if (branch.presence) visit_node(*branch.presence);
     if (const IndexNode* next = find_equal(branch, value)) visit_node(*next);
     if (value.is_number()) return follow_number(branch, value.real, nullptr);
     if (value.kind != Value::Kind::kText) return;
+    if (!branch.words.empty()) follow_words(branch, value.text);
     if (!branch.texts.empty()) follow_text(branch.texts, front_of(value.text, branch), nullptr);
     if (branch.reversed_texts.empty()) return;
     SuffixBuffer buffer;
@@ -139,8 +140,29 @@ class IndexSearch::Walk {
   const IndexNode* find_equal(const IndexBranch& branch, const Value& value) {
     if (branch.equal.empty() || value.text.size() > branch.text_bytes_max) return nullptr;
     if (!budget_.spend(kLookUpWork + value.text.size() / kHashedBytesPerUnit)) return nullptr;
-    const Ref<IndexNode>* next = branch.equal.find(NodesByConstant::normalize(value));
+    NodesByConstant::Lookup key = NodesByConstant::normalize(value);
+    if (!branch.list_values.empty()) {
+      const NodesByConstant::Key* list = branch.list_values.find(key);
+      if (list == nullptr) return nullptr;
+      key = NodesByConstant::lookup(*list);
+    }
+    const Ref<IndexNode>* next = branch.equal.find(key);
     return next == nullptr ? nullptr : next->get();
+  }
+
+  [[gnu::noinline]] void follow_words(const IndexBranch& branch, std::string_view text) {
+    const auto enter = [this](const Ref<IndexNode>& next) {
+      if (search_.seen_.insert(next.get())) visit_node(*next);
+    };
+    if (!branch.word_filter) {
+      return branch.words.for_each([&](const SharedString& word, const Ref<IndexNode>& next) {
+        if (budget_.spend(kLookUpWork) && contains_word(text, word.view(), budget_)) enter(next);
+      });
+    }
+    branch.word_filter->scan(text, budget_, [&](std::string_view word) {
+      budget_.spend(kLookUpWork);
+      if (const Ref<IndexNode>* next = branch.words.find(word)) enter(*next);
+    });
   }
 
   void follow_number(const IndexBranch& branch, double number, const double* previous) {
@@ -200,13 +222,14 @@ class IndexSearch::Walk {
   }
 
   void add_element(const IndexBranch& branch, const Value& value, Points* points) {
-    if (value.kind == Value::Kind::kNull) return;
-    const IndexNode* not_null = branch.not_null.get();
-    for (const IndexNode* next : {not_null, find_equal(branch, value)}) {
+    if ((value.kind == Value::Kind::kNull) != branch.subject.expects_null) return;
+    const IndexNode* presence = branch.presence.get();
+    for (const IndexNode* next : {presence, find_equal(branch, value)}) {
       if (next != nullptr && search_.seen_.insert(next)) visit_node(*next);
     }
     if (value.is_number() && !branch.numbers.empty()) points->numbers.push_back(value.real);
     if (value.kind != Value::Kind::kText) return;
+    if (!branch.words.empty()) follow_words(branch, value.text);
     const auto keep = [points](std::string_view text) {
       points->bytes += text;
       return std::pair(points->bytes.size() - text.size(), text.size());
@@ -241,10 +264,12 @@ class IndexSearch::Walk {
   }
   [[gnu::cold]] void note_stop(const IndexBranch& branch) {
     if (search_.stopped_at_ != nullptr) return;
-    if (branch.not_null) return note_stop(*branch.not_null);
+    if (branch.presence) return note_stop(*branch.presence);
     if (!branch.numbers.empty()) return note_stop(*branch.numbers.any());
     if (!branch.texts.empty()) return note_stop(*branch.texts.any());
     if (!branch.reversed_texts.empty()) return note_stop(*branch.reversed_texts.any());
+    branch.words.for_each(
+        [this](const SharedString&, const Ref<IndexNode>& next) { note_stop(*next); });
     branch.equal.for_each(
         [this](const NodesByConstant::Key&, const Ref<IndexNode>& next) { note_stop(*next); });
   }

@@ -109,7 +109,8 @@ void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consume
           QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply(ConsumeResult{no_queue, {}, 0});
         if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
-        const ConsumeResult started = host->consume(wanted, receiver, global_prefetch);
+        ConsumeResult started = host->consume(wanted, receiver, global_prefetch);
+        started.is_auto_delete = host->identity().auto_delete;
         report_first_consumer(*home, *host);
         reply(started);
       };
@@ -122,6 +123,7 @@ void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consume
       return then(result->error);
     }
     consumer.id = result->id;
+    consumer.has_auto_delete_queue = result->is_auto_delete;
     emit(LifecycleEvent::Kind::kConsumerCreated, consumer);
     set_ack_timeout(consumer.key, result->ack_timeout_ms);
     then(std::nullopt);
@@ -136,6 +138,8 @@ void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consume
 }
 
 void ClientConsumers::cancel(const ClientConsumer& consumer, std::function<void()> then) {
+  if (consumer.has_auto_delete_queue)
+    connection_.note_left_auto_delete(consumer.queue.loop, consumer.queue_name);
   const auto question = [id = consumer.id](QueueHost* host, const auto& reply) {
     if (host != nullptr) host->cancel(id);
     reply({});
@@ -143,11 +147,13 @@ void ClientConsumers::cancel(const ClientConsumer& consumer, std::function<void(
   ask_queue<Done>(connection_, consumer.queue, question,
                   [this, key = consumer.key, then = std::move(then)](Done) {
                     remove(key);
-                    then();
+                    connection_.await_auto_deletes(then);
                   });
 }
 
 void ClientConsumers::cancel_now(const ClientConsumer& consumer) {
+  if (consumer.has_auto_delete_queue)
+    connection_.note_left_auto_delete(consumer.queue.loop, consumer.queue_name);
   tell_queue(connection_.loop(), consumer.queue,
              [id = consumer.id](QueueHost& host) { host.cancel(id); });
   remove(consumer.key);
@@ -210,7 +216,8 @@ bool ClientConsumers::selects(const config::rule::Expression& selector,
   config::rule::FieldSource& fields = queues.field_reader().open(message);
   const bool holds = config::rule::holds(selector, fields);
   queues.note_filter_work(fields.budget().spent());
-  return holds && !fields.budget().exceeded();
+  // The exchange may read larger bodies, and an unwanted message is better than a lost one.
+  return holds || queues.field_reader().has_refused_large_body();
 }
 
 void ClientConsumers::pass_on(const ClientConsumer& consumer, MessageSeq seq, std::uint32_t returns,

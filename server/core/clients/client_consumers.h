@@ -26,7 +26,8 @@ struct ClientConsumer : ConsumerState, Receiver {
   // See ClientConsumers::grant_credit().
   virtual void on_supply(const SupplyMail& /*mail*/) {}
 
-  bool only_takes_mail = false;                    // even from a queue on the same loop
+  bool only_takes_mail = false;  // even from a queue on the same loop
+  bool has_auto_delete_queue = false;
   bool is_limited = true;                          // by limits.consumers_per_channel
   std::optional<std::int64_t> own_ack_timeout_ms;  // empty: the queue's timeout applies
 };
@@ -68,7 +69,7 @@ class ClientConsumers {
   void start(const ReadableQueue& queue, std::unique_ptr<ClientConsumer> consumer,
              Callback<ErrorResult> then, std::uint16_t global_prefetch = 0);
   // Removes the consumer when all deliveries that were under way have arrived, and calls then().
-  // Its deliveries stay unacknowledged.
+  // Its deliveries stay unacknowledged. An auto-delete queue is out of the routes by then.
   void cancel(const ClientConsumer& consumer, std::function<void()> then);
   // Removes the consumer at once. Deliveries that are under way go back to the queue.
   void cancel_now(const ClientConsumer& consumer);

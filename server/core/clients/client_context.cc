@@ -11,6 +11,7 @@
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/queue_pause.h"
 #include "server/core/control/queues.h"
+#include "server/core/control/rule_format.h"
 #include "server/core/queues/discarded_format.h"
 
 namespace leveret::server {
@@ -86,6 +87,13 @@ bool ClientContext::find_vhost(const std::string& vhost) {
   if (view == nullptr) return false;
   vhost_ = std::move(view);
   return true;
+}
+
+void ClientContext::check_rule_format(const Callback<bool>& then) {
+  const auto question = [](Control& control, const Reply<bool>& reply) {
+    reply(control.loop, allow_rule_format(control));
+  };
+  ask_control<bool>(connection_, question, then);
 }
 
 void ClientContext::declare_exchange(ExchangeDeclaration wanted, Callback<ErrorResult> then) {

@@ -109,6 +109,8 @@ class ClientContext {
   // The context fills in the vhost, the connection and the loop of each request.
 
   void declare_exchange(ExchangeDeclaration wanted, Callback<ErrorResult> then);
+  // Whether every node and standby would apply the x-rule of a stored binding.
+  void check_rule_format(const Callback<bool>& then);
   void delete_exchange(std::string_view name, bool if_unused, Callback<ErrorResult> then);
   void change_binding(exchange::Binding binding, bool add, Callback<ErrorResult> then);
   void list_bindings(const ReadableQueue& queue, Callback<std::vector<exchange::Binding>> then);

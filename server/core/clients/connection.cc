@@ -220,7 +220,39 @@ void Connection::fence_returned(const LoopSet& loops, std::function<void()> then
     // These deliveries were sent before their consumers were cancelled, and arrived afterwards.
     LoopSet returned_to = std::exchange(returned_to_, {});
     if (store_is_full(*loop_)) returned_to.clear();
-    fence(returned_to, then);
+    fence(returned_to, [this, then] { await_auto_deletes(then); });
+  });
+}
+
+void Connection::await_auto_deletes(const std::function<void()>& then) {
+  loop_->assert_home();
+  if (store_is_full(*loop_)) left_auto_delete_.clear();
+  if (!has_left_auto_delete()) return then();
+  hold_input(Pause::kAnswer);
+  after_auto_deletes([id = id_, then](Loop& back) { take_answer(back, id, then); });
+}
+
+void Connection::after_auto_deletes(const std::function<void(Loop&)>& then) {
+  LoopSet homes;
+  std::vector<std::string> names;
+  for (auto& [home, name] : std::exchange(left_auto_delete_, {})) {
+    homes.insert(home);
+    names.push_back(std::move(name));
+  }
+  if (homes.empty()) return then(*loop_);
+  // The question goes through the queue's loop, so that it follows the request for the deletion.
+  const auto question = [vhost = client_.vhost_name(), names](Loop& home,
+                                                              const Reply<Done>& reply) {
+    send_to_control(home, [=](Control& control) { await_deletions(control, vhost, names, reply); });
+  };
+  ask_each<Done>(*loop_, homes, question, [then](Loop& back, const auto&) { then(back); });
+}
+
+void Connection::after_deletions(const std::function<void(Loop&)>& then) {
+  if (is_open()) return after_auto_deletes(then);
+  after_auto_deletes([id = id_, then](Loop& here) {
+    const auto reply = reply_to<Done>(here.index(), [then](Loop& back, Done) { then(back); });
+    send_to_control(here, [id, reply](Control& control) { close_connection(control, id, reply); });
   });
 }
 

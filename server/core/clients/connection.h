@@ -175,8 +175,15 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Waits until these loops have handled everything that was sent to them so far, including the
   // dead letters that it has caused.
   void fence(const LoopSet& loops, const std::function<void()>& then);
-  // As fence(), and also waits for deliveries that are on their way back to their queues.
+  // As fence(), and also waits for deliveries that are on their way back to their queues. Then it
+  // does await_auto_deletes().
   void fence_returned(const LoopSet& loops, std::function<void()> then);
+  // A consumer has left an auto-delete queue of the loop `home`. await_auto_deletes() calls then()
+  // when those that had no other consumer are out of the routes of all loops.
+  void note_left_auto_delete(std::uint16_t home, const std::string& queue) {
+    left_auto_delete_.emplace_back(home, queue);
+  }
+  void await_auto_deletes(const std::function<void()>& then);
   // The client's own loop writes an ack, but the queue's loop writes a rejection, and later. A
   // protocol calls fence_rejections() before a request that gets an answer. That answer then means
   // that the rejections survive SIGKILL.
@@ -221,6 +228,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // For a client that has asked to close. When `then` runs, its messages are back in their queues
   // and its exclusive queues are deleted.
   void close_gracefully(const std::function<void()>& then);
+  bool has_left_auto_delete() const { return !left_auto_delete_.empty(); }
+  // As await_auto_deletes(), but input goes on, and then() runs even if the connection has ended.
+  // If it is no longer open, its exclusive queues are deleted too.
+  void after_deletions(const std::function<void(Loop&)>& then);
   // Enters kEnded. The object is destroyed at the end of the loop iteration.
   void finish();
 
@@ -232,6 +243,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   static bool take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then,
                           Pause ended = Pause::kAnswer);
   void ask_auth_service(const PermissionUnknown& unknown, PermissionRetry retry);
+  void after_auto_deletes(const std::function<void(Loop&)>& then);
   void count(NodeCount which) const;
   void add_identifying_fields(protocol::FieldTableBuilder& fields) const;
 
@@ -247,6 +259,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // The exchange of a message that waits for the auth service, and cannot be refused.
   std::unique_ptr<std::string> unchecked_publish_;
   TransactionShare transaction_memory_;
+  std::vector<std::pair<std::uint16_t, std::string>> left_auto_delete_;
   LoopSet returned_to_;  // since the last fence_returned()
   LoopSet rejected_at_;  // since the last fence() on each
 };

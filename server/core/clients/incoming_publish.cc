@@ -495,7 +495,8 @@ bool IncomingPublish::discard_unroutable(const queue::Message& message,
   const ClientContext& client = connection_.client();
   const std::string_view exchange = has_fixed_queue() ? exchange_ : message.exchange();
   const std::string_view routing_key = has_fixed_queue() ? routing_key_ : message.routing_key();
-  if (routed.filtered || terms_.expects_unroutable) {
+  const std::string_view because = describe_body_problem(routed.body_problem);
+  if (routed.filtered || (terms_.expects_unroutable && because.empty())) {
     const auto reason = routed.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
     discard(*client.vhost(), exchange, {.reason = reason, .intended = true});
     return false;
@@ -506,7 +507,7 @@ bool IncomingPublish::discard_unroutable(const queue::Message& message,
             is_listed ? connection_.name() : ""};
   };
   client.vhost()->tallies->note_unroutable(exchange, routing_key, connection_.id(), describe,
-                                           connection_.loop().now());
+                                           connection_.loop().now(), because);
   return is_kept_at(connection_.loop(), *client.vhost(), exchange, {DiscardReason::kUnroutable});
 }
 
@@ -517,8 +518,8 @@ Published IncomingPublish::keep_unroutable(RoutedPublish& publish, const Routed&
       publish.gather ? request_as_sent(*publish.gather, *publish.message) : publish.message;
   Published published = give_to_queues(publish, routed, seq);
   DiscardKeeper& keeper = *queues_of(connection_.loop()).keeper();
-  const queue::MessageRef copy =
-      keeper.copy_for_publisher(vhost, {DiscardReason::kUnroutable}, *sent);
+  const queue::MessageRef copy = keeper.copy_for_publisher(
+      vhost, {DiscardReason::kUnroutable, describe_body_problem(routed.body_problem)}, *sent);
   const std::optional<QueueId> target = vhost.routes->tables().discarded_queue;
   if (!copy || !target) return published;
   // As in any queue, only the confirm of a persistent message waits for the disk.

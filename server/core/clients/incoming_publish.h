@@ -96,6 +96,15 @@ class IncomingPublish {
   // happen at once, unless a mandatory direct reply has to wait for another loop.
   template <typename Refuse, typename Number, typename Then>
   void submit(queue::MessageRef message, Refuse refuse, Number number, Then done);
+  // Call it between check() and submit(). If all queues of the message are about to be deleted, it
+  // pauses the connection, returns true, and later calls retry(message). So the message reaches a
+  // queue before its end, or is routed without it.
+  template <typename Retry>
+  bool pauses_for_deletion(const queue::MessageRef& message, const Retry& retry) {
+    if (connection_.client().vhost()->routes->tables().leaving_queues.empty()) [[likely]]
+      return false;
+    return pause_if_all_leave(message, [retry, message] { retry(message); });
+  }
   // Charges the rate limits for a message that is not submitted now.
   void charge(std::uint64_t body_bytes);
   // Counts a refused message whose client cannot be told. See Discard::because.
@@ -155,6 +164,9 @@ class IncomingPublish {
   // called after other messages have been routed.
   using RouteAgain = std::function<Routed(Loop&, const queue::Message&, std::vector<QueueId>*)>;
   RouteAgain route_again() const;
+  bool pause_if_all_leave(const queue::MessageRef& message, const std::function<void()>& retry);
+  // Returns false if it has waited long enough.
+  bool pause_for_deletion(const std::function<void()>& retry);
   bool has_disk_room(std::uint64_t bytes) const {
     const queue::store::DiskBudget& disk = disk_budget_of(connection_.loop());
     return disk.is_small(bytes) || disk.has_room(queue::store::DiskUse::kPublish, bytes);
@@ -219,6 +231,8 @@ class IncomingPublish {
   const bool changes_messages_ = has_fixed_queue() || connection_.settings().stamps.any() ||
                                  terms_.waits_for_room != WaitsForRoom::kNever;
   bool confirming_ = false;
+  std::uint16_t pauses_ = 0;  // for deletions, while the routes had the version `paused_under_`
+  std::uint64_t paused_under_ = 0;
   Routed routed_;
   std::unique_ptr<IncomingGather> gather_;  // null before the first gather
   // The version of the rights that last allowed a publish to the default exchange.

@@ -111,6 +111,7 @@ void PublishTransaction::find_queues_again(std::vector<Pending>* publishes) cons
   for (Pending& pending : *publishes) {
     const std::uint64_t version = pending.routes->version();
     if (version == now.version()) continue;
+    const bool had_queues = !pending.queues.empty();
     const auto [since, fresh] = replaced.try_emplace(version);
     if (fresh) since->second = now.replaced_since(*pending.routes);
     std::erase_if(pending.queues, [&replaced = since->second](QueueId& queue) {
@@ -119,10 +120,32 @@ void PublishTransaction::find_queues_again(std::vector<Pending>* publishes) cons
       if (at->second) queue = *at->second;
       return !at->second;
     });
-    for (const std::string& name : pending.missing) {
-      if (const auto queue = now.find_queue(name)) pending.queues.push_back(*queue);
-    }
+    std::erase_if(pending.missing, [&](const std::string& name) {
+      const auto queue = now.find_queue(name);
+      if (queue) pending.queues.push_back(*queue);
+      return queue.has_value();
+    });
+    pending.routes = connection_.client().vhost()->routes;
+    const queue::Message& message = *pending.publish.message;
+    if (!had_queues || !pending.queues.empty() || pending.route_again ||
+        incoming_.has_fixed_queue())
+      continue;
+    // All of its queues are gone, so an alternate exchange gets its turn.
+    Routed routed = route_message(connection_.loop(), *connection_.client().vhost(),
+                                  MessageSource::kClientAgain,
+                                  route_request_of(message, message.exchange()), &pending.queues);
+    if (routed.too_costly) continue;
+    pending.publish.claims = std::move(routed.claims);
+    pending.routed = std::move(routed);
   }
+}
+
+bool PublishTransaction::pauses_for_deletion(const std::function<void()>& retry) {
+  const exchange::RouteTables& tables = connection_.client().vhost()->routes->tables();
+  if (tables.leaving_queues.empty()) return false;
+  find_queues_again(&pending_);
+  const auto is_stranded = [&](const Pending& it) { return tables.are_all_leaving(it.queues); };
+  return std::ranges::any_of(pending_, is_stranded) && incoming_.pause_for_deletion(retry);
 }
 
 Published PublishTransaction::commit(std::uint64_t seq, const ClientConsumers& settlements,

@@ -34,6 +34,8 @@ class PublishTransaction {
   // one queue. A direct reply waits for commit().
   ErrorResult add_charged(queue::MessageRef message);
 
+  // Call it before commit(). See IncomingPublish::pauses_for_deletion().
+  bool pauses_for_deletion(const std::function<void()>& retry);
   // Enqueues all messages under the number `seq`. on_returned() gets the mandatory ones that have
   // no route. The caller commits `settlements` afterwards. If bytes are under way to other loops,
   // it must wait for the outcomes first. Otherwise a crash could keep an ack and lose these

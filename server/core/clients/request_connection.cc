@@ -38,13 +38,20 @@ void RequestConnection::go_on() {
 }
 
 void RequestConnection::submit(const PublishRequest& request) {
-  const auto refuse = [this](const protocol::AmqpError& error) { on_confirmed_({error}); };
   incoming_.begin(request.exchange, request.routing_key, request.mandatory);
   queue::Message::Parts parts;
   if (auto error = incoming_.check(request.properties, request.body.size(), "", &parts))
-    return refuse(*error);
+    return on_confirmed_({error});
+  submit_checked(queue::Message::create(parts, request.body));
+}
+
+void RequestConnection::submit_checked(const queue::MessageRef& message) {
+  if (incoming_.pauses_for_deletion(
+          message, [this](const queue::MessageRef& same) { submit_checked(same); }))
+    return;
   incoming_.submit(
-      queue::Message::create(parts, request.body), refuse, [](const RoutedPublish&) { return 1U; },
+      message, [this](const protocol::AmqpError& error) { on_confirmed_({error}); },
+      [](const RoutedPublish&) { return 1U; },
       [this](const Submitted& result) {
         publish_result_.routed = result.is_routed;
         add_outcomes(result.outcomes, result.refused);

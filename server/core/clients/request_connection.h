@@ -46,6 +46,7 @@ class RequestConnection final : public Connection {
   void go_on() override;
   void release_messages(LoopSet* loops) override;
   void submit(const PublishRequest& request);
+  void submit_checked(const queue::MessageRef& message);
   void add_outcomes(std::int64_t change, bool refused);
 
   const Peer peer_;

@@ -70,6 +70,7 @@ void SocketConnection::linger(Phase phase, MonotonicMs time) {
   loop_->assert_home();
   enter_phase(phase);
   end_all_pauses();
+  if (phase == Phase::kFailed) hold_output_for_deletions();
   watchdog_.linger_until(loop_->clock().now_ms() + time);
   touch_output();
 }
@@ -77,6 +78,7 @@ void SocketConnection::linger(Phase phase, MonotonicMs time) {
 void SocketConnection::end(const char* reason) {
   loop_->assert_home();
   if (has_ended()) return;
+  if (std::exchange(output_holds_, 0) > 0) try_write();
   end_without_closing(reason);
   transport_->close();
 }
@@ -337,8 +339,23 @@ void SocketConnection::flush() {
   if (is_moving()) try_move();
 }
 
+void SocketConnection::hold_output_for_deletions() {
+  loop_->assert_home();
+  constexpr MonotonicMs kPatienceMs = 1000;
+  if (is_interrupted() || store_is_full(*loop_) || (is_open() && !has_left_auto_delete())) return;
+  ++output_holds_;
+  const auto release = [own = id(), is_done = std::make_shared<bool>()](Loop& loop) {
+    auto* self = connections_of(loop).find_as<SocketConnection>(own);
+    if (std::exchange(*is_done, true) || self == nullptr) return;
+    --self->output_holds_;
+    self->touch_output();
+  };
+  loop_->call_at(loop_->now() + kPatienceMs, release);
+  after_deletions(release);
+}
+
 bool SocketConnection::try_write() {
-  if (output_.waits_for_socket()) return true;
+  if (output_.waits_for_socket() || output_holds_ > 0) return true;
   // The journal records that an answer relies on are written before the answer.
   TurnJournal& journal = journal_of(*loop_);
   if (journal.write()) output_.rely_on_journal(false);

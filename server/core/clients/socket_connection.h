@@ -86,6 +86,10 @@ class SocketConnection : public Connection {
   // As note_delivery(), for a direct reply or a returned message.
   void note_reply(std::size_t size_before);
   void note_adds_replies() final { adds_replies_ = true; }
+  // The broker has ended a channel or the connection. The client learns that only when its
+  // auto-delete
+  // and exclusive queues are out of the routes, or after a second.
+  void hold_output_for_deletions();
   // What was added last must not leave before the journal records of this iteration are written.
   void note_reliance() { output_.rely_on_journal(true); }
   // For a consumer of this loop that has just got a message: whether it can have another.
@@ -233,6 +237,7 @@ class SocketConnection : public Connection {
   std::unique_ptr<LargeInput> large_input_;
   std::uint64_t input_reviewed_at_ = 0;  // in bytes received
   std::uint64_t in_flight_bytes_ = 0;    // published, and not yet taken by another loop
+  int output_holds_ = 0;
   int moves_ = 0;
   std::uint16_t move_to_ = 0;
 };

@@ -13,6 +13,7 @@
 #include "server/core/control/exchanges.h"
 #include "server/core/control/non_durable.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/rule_format.h"
 #include "server/core/control/rule_warnings.h"
 #include "server/core/queues/message_history.h"
 
@@ -22,6 +23,8 @@ namespace {
 // What the source's type has against a new binding. REQUIRES: both ends exist.
 ErrorResult refuse_binding(const Vhost& vhost, const exchange::ExchangeSpec& source,
                            const exchange::Binding& binding) {
+  // An existing binding may have a rule that is ignored, and need not be valid.
+  if (!binding.arguments.empty() && vhost.routes.contains(binding)) return std::nullopt;
   if (auto error = exchange::RouteBuilder::validate(routing_type(source), binding)) return error;
   if (auto error = check_conflict(vhost.routes, source, binding)) return error;
   // validate() has refused an exchange as the destination of this type.
@@ -44,15 +47,22 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
   QueueRecord* leaving = vhost.find_queue(source.leaving_with);
   if (leaving != nullptr && leaving->deleting)
     return leaving->after_delete.push_back(control.turn.with_actor(again));
+  const bool is_of_client = change.origin != config::Origin::kConfiguration;
+  if (is_of_client && !control.rule_format.is_raised && is_stored(vhost, change.binding) &&
+      has_unreadable_rule(source.spec, change.binding) && !allow_rule_format(control))
+    return wait_for_rule_format(control, again, reply);
   Turn& turn = control.turn;
   const std::size_t changes_before = turn.change_count();
+  if (is_of_client && source.spec.router.conflict == config::Conflict::kLatest) {
+    if (const auto bound = vhost.routes.find(change.binding))
+      remove_bindings(control, vhost, {*bound}, /*may_auto_delete=*/false);
+  }
   // The answer for a binding that is there does not depend on whether its origin can be stored.
   if (!add_binding(control, vhost, change.binding, change.origin)) {
     return turn.wait_for_pending(reply, again);
   }
   // The configuration's own warnings name the line of the file.
-  if (change.origin != config::Origin::kConfiguration)
-    log_rule_warnings(vhost.name, source.spec, change.binding);
+  if (is_of_client) log_rule_warnings(vhost.name, source.spec, change.binding);
   if (!source.spec.history) return turn.wait(changes_before, reply, again);
   // What comes from now on takes the binding; what came before is replayed before the answer.
   const auto replay_first = [reply, change, history = source.spec.history,
@@ -113,6 +123,11 @@ bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& bindin
   if ((is_new || adopted) && is_stored(vhost, binding))
     control.turn.record(put_change(vhost, binding));
   if (!is_new) return false;
+  if (!binding.arguments.empty() && !control.rule_format.is_raised && is_stored(vhost, binding)) {
+    const exchange::ExchangeSpec& source = vhost.exchanges.at(binding.source).spec;
+    if (applies_extra_rule(routing_type(source), binding) || has_unreadable_rule(source, binding))
+      request_rule_format(control);
+  }
   note_exchange_used(control, vhost, binding.source);
   emit_binding_event(control.turn, LifecycleEvent::Kind::kBindingCreated, vhost, binding);
   control.turn.record_undo(vhost, [&control, binding](Vhost& same) {

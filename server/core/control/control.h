@@ -34,6 +34,14 @@ struct FileOrigins {
   std::set<std::string> retaining_vhosts;
 };
 
+// See rule_format.h.
+struct RuleFormat {
+  // Raises the store's format if all machines can read it, and returns whether it has.
+  std::function<bool()> raise = [] { return true; };
+  bool is_raised = false;
+  bool is_requested = false;
+};
+
 // What the control loop owns, as one of its parts. The operations on it stand in the headers beside
 // this one: exchanges.h, bindings.h, queues.h and so on. Each is called on the control loop, and
 // replies, on any loop, once its change is stored and every loop has the new routes.
@@ -59,8 +67,10 @@ struct Control {
   std::string default_queue_type;   // see Vhost::broker_queue_type
   bool stores_non_durable = false;  // see non_durable.h. Set before the first operation.
   RouterTotals router_totals;
-  Counts churn;                        // NodeCounts of queues
-  ExchangeWatcher* watcher = nullptr;  // set before the first operation
+  RuleFormat rule_format;
+  std::set<std::uint64_t> logged_advice;  // hashes, for log_rule_advice()
+  Counts churn;                           // NodeCounts of queues
+  ExchangeWatcher* watcher = nullptr;     // set before the first operation
 };
 
 // Runs task(Control&) on the control loop, in the order of the calls from one loop.

@@ -14,6 +14,7 @@
 #include "server/core/control/key_queues.h"
 #include "server/core/control/mqtt_sessions.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/rule_format.h"
 #include "server/core/queues/delayed_message.h"
 #include "server/core/queues/message_history.h"
 
@@ -138,6 +139,13 @@ void declare_exchange(Control& control, const ExchangeDeclaration& wanted,
                                                   protocol::FieldTable(wanted.arguments))) {
     return reply(control.loop, std::move(error));
   }
+  if (*type == exchange::ExchangeType::kRouter && wanted.durable &&
+      wanted.origin != config::Origin::kConfiguration) {
+    config::RouterSettings router;
+    config::read_router_arguments(protocol::FieldTable(wanted.arguments), &router);
+    if (router.conflict >= config::Conflict::kShare && !allow_rule_format(control))
+      return wait_for_rule_format(control, again, reply);
+  }
   const auto after_old_keys = [&control, reply, again](const ErrorResult& error) {
     error ? reply(control.loop, error) : again();
   };
@@ -169,6 +177,8 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
     record.spec.cache = exchange::make_deduplication_cache(protocol::FieldTable(wanted.arguments));
   bring_into_force(control, vhost, &record);
   log_policy("exchange", vhost, wanted.name, record.policy, /*fresh=*/true);
+  if (is_stored(record) && record.spec.router.conflict >= config::Conflict::kShare)
+    request_rule_format(control);
   if (exchange::routing_type(record.spec) == exchange::ExchangeType::kRecentHistory) {
     record.spec.history = std::make_shared<MessageHistory>(
         config::history_length(protocol::FieldTable(wanted.arguments)));

@@ -17,6 +17,7 @@
 #include "server/core/control/non_durable.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/rule_format.h"
 #include "server/core/control/rule_warnings.h"
 #include "server/core/control/vhosts.h"
 #include "server/core/control/waiting_queues.h"
@@ -116,20 +117,23 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
 void load_binding(Control& control, const config::BindingDefinition& definition,
                   config::Origin origin, bool drop_dangling, bool is_non_durable = false) {
   Vhost& vhost = require_vhost(control, definition.vhost);
-  const exchange::Binding binding = to_binding(definition);
+  exchange::Binding binding = to_binding(definition);
   const auto source = vhost.exchanges.find(binding.source);
   const bool complete = source != vhost.exchanges.end() &&
                         has_non_durable_row(vhost, binding) == is_non_durable &&
                         (binding.to_exchange ? vhost.exchanges.contains(binding.destination)
                                              : vhost.queues.contains(binding.destination));
+  if (complete && applies_extra_rule(routing_type(source->second.spec), binding)) {
+    binding.ignores_rule = definition.expires_at_ms != config::BindingDefinition::kAppliesRule;
+    if (!binding.ignores_rule) request_rule_format(control);
+  }
   if (complete &&
       !exchange::RouteBuilder::validate(exchange::routing_type(source->second.spec), binding)) {
     vhost.routes.bind(binding);
-    if (origin == config::Origin::kConfiguration) {
-      vhost.file_bindings.insert(binding);
-    } else {
+    const bool is_of_file = origin == config::Origin::kConfiguration;
+    if (is_of_file) vhost.file_bindings.insert(binding);
+    if (!is_of_file || binding.ignores_rule)
       log_rule_warnings(vhost.name, source->second.spec, binding);
-    }
     return;
   }
   if (!complete && origin == config::Origin::kConfiguration && source != vhost.exchanges.end() &&

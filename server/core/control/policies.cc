@@ -95,6 +95,19 @@ config::EffectivePolicy Policies::of_default_exchange(const Vhost& vhost) const 
   return applied;
 }
 
+// For the rules of an exchange that is not a router. Like consumers, it decompresses by default.
+static config::RouterSettings body_reading_of(const exchange::ExchangeSpec& spec,
+                                              const config::EffectiveExchange& effective) {
+  config::RouterSettings settings{.body_bytes_max = effective.router.body_bytes_max,
+                                  .decompresses = effective.router.decompresses ||
+                                                  effective.policy.find("x-decompress") == nullptr};
+  for (const char* key : {"x-decompress", "x-max-examined-body"}) {
+    if (const auto value = protocol::FieldTable(spec.arguments).find(key))
+      config::set_router_key(key, *value, &settings);
+  }
+  return settings;
+}
+
 bool Policies::apply_to(const Vhost& vhost, ExchangeRecord* exchange) const {
   exchange::ExchangeSpec& spec = exchange->spec;
   const bool is_router = exchange::is_router(spec);
@@ -102,7 +115,7 @@ bool Policies::apply_to(const Vhost& vhost, ExchangeRecord* exchange) const {
       exchange->alternate_argument,
       policies_.match(vhost.name, config::PolicyTarget::kExchange, spec.name),
       is_router || spec.cache ? protocol::FieldTable(spec.arguments) : protocol::FieldTable());
-  if (!is_router) now.router = {};
+  if (!is_router) now.router = body_reading_of(spec, now);
   const config::DiscardReasons expected = now.policy.expected_discards();
   if (!now.alternate_exchange && held_alternates_.contains({vhost.name, spec.name}))
     now.alternate_exchange = held_alternates_.at({vhost.name, spec.name});

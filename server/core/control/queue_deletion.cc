@@ -36,7 +36,7 @@ QueueRecord* find_queue(Control& control, const std::string& vhost_name, const s
 }
 
 // One deletion, from its first look at the queue to its answer. It lives as long as a step of it is
-// under way. Steps run on the control loop, but for the two that are given the queue's home.
+// under way. Steps run on the control loop, but for those that are given the queue's home.
 class QueueDeletion : public std::enable_shared_from_this<QueueDeletion> {
  public:
   QueueDeletion(Control& control, DeleteQueue wanted, const QueueId& id, Reply<QueueDeleted> reply)
@@ -50,14 +50,17 @@ class QueueDeletion : public std::enable_shared_from_this<QueueDeletion> {
   using Back = void (QueueDeletion::*)(const QueueDeleted&);
   void ask_home(AtHome question, Back then);
 
-  // The steps in their order; a queue that is not stored has only the last two.
+  // The steps in their order; a queue that is not stored has only the last three.
   void check(Loop& home, const Reply<QueueDeleted>& reply);
   void forget(const QueueDeleted& checked);
+  void await_arrivals(Loop& home, const Reply<QueueDeleted>& reply);
   void carry_out(Loop& home, const Reply<QueueDeleted>& reply);
   void finish(const QueueDeleted& result);
 
   // Whether the messages go to the queue leveret.discarded.
   bool keeps_messages(Loop& home, QueueHost& host) const;
+  // See RouteTables::leaving_queues. REQUIRES: find().
+  void set_leaving(bool is_leaving) const;
   void undo_forget();
   void erase(Vhost& vhost);
   // The database has forgotten a queue that stays. Tries until it has it again; then() runs after
@@ -106,8 +109,18 @@ void QueueDeletion::start() {
     return queue->after_delete.push_back([self = shared_from_this()] { self->start(); });
   }
   with_vhost_ = own_vhost().leaving;
-  if (queue->store_id == 0) return ask_home(&QueueDeletion::carry_out, &QueueDeletion::finish);
-  ask_home(&QueueDeletion::check, &QueueDeletion::forget);
+  if (queue->store_id != 0) return ask_home(&QueueDeletion::check, &QueueDeletion::forget);
+  set_leaving(true);
+  const auto next = [self = shared_from_this()] {
+    self->ask_home(&QueueDeletion::await_arrivals, &QueueDeletion::finish);
+  };
+  control_.turn.wait_here(next, [next](const protocol::AmqpError&) { next(); });
+}
+
+void QueueDeletion::set_leaving(bool is_leaving) const {
+  if (!is_routable(wanted_.name, *find())) return;
+  own_vhost().routes.set_leaving(id_, is_leaving);
+  control_.turn.changed(own_vhost());
 }
 
 bool QueueDeletion::keeps_messages(Loop& home, QueueHost& host) const {
@@ -150,10 +163,11 @@ void QueueDeletion::forget(const QueueDeleted& checked) {
   find_what_goes(vhost);
   for (const std::string& name : exchanges_) vhost.exchanges.at(name).leaving_with = wanted_.name;
   record_what_goes(vhost, /*stored=*/false);
+  set_leaving(true);
   const auto self = shared_from_this();
   control_.turn.record_undo([self] { self->undo_forget(); });
   control_.turn.wait_here(
-      [self] { self->ask_home(&QueueDeletion::carry_out, &QueueDeletion::finish); },
+      [self] { self->ask_home(&QueueDeletion::await_arrivals, &QueueDeletion::finish); },
       [this, self](const protocol::AmqpError& error) {
         tell_home_it_stays(control_.loop);
         reply_(control_.loop, {error, 0});
@@ -163,12 +177,35 @@ void QueueDeletion::forget(const QueueDeleted& checked) {
 void QueueDeletion::undo_forget() {
   QueueRecord* queue = find();
   if (queue == nullptr || !std::exchange(queue->deleting, false)) return;
+  set_leaving(false);
   let_bind(own_vhost());
   // The delay queue of an exchange that is gone keeps its messages for the next one of that name.
   queue->leaving = false;
   for (auto& again : std::exchange(queue->after_delete, {})) {
     control_.turn.after_roll_back(std::move(again));
   }
+}
+
+// No loop sends another message for this queue alone. An answer comes behind those that it has
+// sent.
+void QueueDeletion::await_arrivals(Loop& home, const Reply<QueueDeleted>& reply) {
+  // On a full disk a loop may not answer, and the deletion may be what frees the disk.
+  constexpr MonotonicMs kPatienceMs = 1000;
+  if (home.loops().count() == 1 || store_is_full(home)) return carry_out(home, reply);
+  const auto timer = std::make_shared<TimerId>();
+  const auto go_on = [self = shared_from_this(), reply, timer](Loop& same) {
+    if (std::exchange(*timer, {})) self->carry_out(same, reply);
+  };
+  *timer = home.call_at(home.now() + kPatienceMs, go_on);
+  std::set<std::uint16_t> others;
+  for (std::uint16_t i = 0; i < home.loops().count(); ++i) others.insert(i);
+  others.erase(home.index());
+  ask_each<Done>(
+      home, others, [](Loop& other, const Reply<Done>& back) { back(other, {}); },
+      [go_on, timer](Loop& same, const auto&) {
+        same.cancel_timer(*timer);
+        go_on(same);
+      });
 }
 
 void QueueDeletion::carry_out(Loop& home, const Reply<QueueDeleted>& reply) {
@@ -192,6 +229,7 @@ void QueueDeletion::finish(const QueueDeleted& result) {
     return reply_(control_.loop, result);
   }
   const auto waiting = std::exchange(queue->after_delete, {});
+  set_leaving(false);
   let_bind(own_vhost());
   if (!result.error) erase(own_vhost());
   if (!result.error && wanted_.name == kDiscardedQueue)
@@ -358,6 +396,22 @@ void delete_idle_queue(Control& control, const std::string& vhost_name, const st
   const DeleteQueue wanted{vhost_name, name, {}, /*if_unused=*/true, /*if_empty=*/false};
   const auto reply = reply_to<QueueDeleted>(control.loop.index(), retry);
   std::make_shared<QueueDeletion>(control, wanted, id, reply)->start();
+}
+
+void await_deletions(Control& control, const std::string& vhost_name,
+                     std::vector<std::string> names, const Reply<Done>& reply) {
+  for (; !names.empty(); names.pop_back()) {
+    QueueRecord* queue = find_queue(control, vhost_name, names.back());
+    if (queue == nullptr || !queue->deleting) continue;
+    queue->after_delete.emplace_back(
+        [&control, vhost_name, rest = std::move(names), reply]() mutable {
+          await_deletions(control, vhost_name, std::move(rest), reply);
+        });
+    return;
+  }
+  control.turn.wait_for_pending(
+      [reply](Loop& loop) { reply(loop, {}); },
+      [&control, reply](const protocol::AmqpError&) { reply(control.loop, {}); });
 }
 
 void delete_queues(Control& control, Vhost& vhost, const std::vector<std::string>& names,

@@ -91,6 +91,10 @@ config::Change put_change(const Vhost& vhost, const exchange::Binding& binding) 
   if (const auto bound = vhost.routes.find(binding)) {
     definition.ordinal = bound->ordinal;
     definition.expires_at_ms = bound->expires_at_ms;
+    const auto source = vhost.exchanges.find(binding.source);
+    if (source != vhost.exchanges.end() &&
+        applies_extra_rule(routing_type(source->second.spec), *bound))
+      definition.expires_at_ms = config::BindingDefinition::kAppliesRule;
   }
   const bool of_file = vhost.file_bindings.contains(binding);
   config::Change put = config::put_binding(
@@ -107,7 +111,7 @@ exchange::Binding to_binding(const config::BindingDefinition& definition) {
   binding.routing_key = definition.routing_key;
   binding.arguments = exchange::sort_arguments(definition.arguments);
   binding.ordinal = definition.ordinal;
-  binding.expires_at_ms = definition.expires_at_ms;
+  binding.expires_at_ms = std::max<std::int64_t>(definition.expires_at_ms, 0);
   return binding;
 }
 

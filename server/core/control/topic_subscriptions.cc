@@ -4,8 +4,11 @@
 
 #include "config/model/refusals.h"
 #include "config/model/router_binding.h"
+#include "exchange/types/delayed.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
+#include "server/core/control/rows.h"
+#include "server/core/control/rule_format.h"
 
 namespace leveret::server {
 namespace {
@@ -13,16 +16,48 @@ namespace {
 SubscribedTopics topics_of_queue(const Vhost& vhost, const std::string& queue) {
   SubscribedTopics topics;
   for (const exchange::Binding& last : vhost.routes.bindings_to(queue, /*to_exchange=*/false)) {
+    const std::string rule(
+        last.ignores_rule ? ""
+                          : protocol::FieldTable(last.arguments).string_or(config::kRuleArgument));
     if (last.source != queue) {
-      topics.push_back({last.source, last.routing_key});
+      topics.push_back({last.source, last.routing_key, rule});
       continue;
     }
-    const std::string rule(
-        protocol::FieldTable(last.arguments).get(config::kRuleArgument).string().value_or(""));
     for (const exchange::Binding& first : vhost.routes.bindings_to(queue, /*to_exchange=*/true))
       topics.push_back({first.source, first.routing_key, rule});
   }
   return topics;
+}
+
+exchange::Binding binding_with_selector(const SubscribedTopic& topic, const std::string& queue) {
+  return {
+      .source = topic.exchange,
+      .destination = queue,
+      .routing_key = topic.key,
+      .arguments = protocol::FieldTableBuilder().string(config::kRuleArgument, topic.rule).take()};
+}
+
+bool takes_selectors(const Vhost& vhost, const std::string& source) {
+  const auto at = vhost.exchanges.find(source);
+  return at != vhost.exchanges.end() && takes_extra_rules(routing_type(at->second.spec));
+}
+
+// Returns the replacement of each router that still is as the broker has made it.
+std::vector<exchange::Binding> router_replacements(const Vhost& vhost) {
+  std::vector<exchange::Binding> all;
+  for (auto at = vhost.exchanges.lower_bound(kSubscriptionPrefix);
+       at != vhost.exchanges.end() && at->first.starts_with(kSubscriptionPrefix); ++at) {
+    const auto& [name, router] = *at;
+    const auto queue = vhost.queues.find(name);
+    if (!is_router(router.spec) || router.origin == config::Origin::kConfiguration ||
+        queue == vhost.queues.end() || queue->second.deleting ||
+        vhost.routes.source_count(name) != 1)
+      continue;
+    const SubscribedTopics topics = topics_of_queue(vhost, name);
+    if (topics.size() == 1 && !topics[0].rule.empty() && takes_selectors(vhost, topics[0].exchange))
+      all.push_back(binding_with_selector(topics[0], name));
+  }
+  return all;
 }
 
 void put_subscription_router(Control& control, Vhost& vhost, const std::string& queue,
@@ -36,11 +71,8 @@ void put_subscription_router(Control& control, Vhost& vhost, const std::string& 
   delete_exchange(control, vhost.name, queue, /*if_unused=*/false,
                   [](Loop&, const ErrorResult&) {});
   put_exchange(control, vhost, router, exchange::ExchangeType::kRouter, std::nullopt);
-  const exchange::Binding filtered{
-      .source = queue,
-      .destination = queue,
-      .arguments = protocol::FieldTableBuilder().string(config::kRuleArgument, rule).take()};
-  add_binding(control, vhost, filtered, config::Origin::kClient);
+  add_binding(control, vhost, binding_with_selector({queue, "", rule}, queue),
+              config::Origin::kClient);
 }
 
 }  // namespace
@@ -70,10 +102,38 @@ void bind_subscription(Control& control, const BindingChange& change, const std:
   const SubscribedTopic wanted{change.binding.source, change.binding.routing_key, rule};
   if (!topics.empty() && std::ranges::find(topics, wanted) == topics.end())
     return reply(control.loop, subscription_in_use_error(queue, change.vhost));
-  if (topics.empty() && !rule.empty()) put_subscription_router(control, *vhost, queue, rule);
   BindingChange first = change;
-  first.binding.to_exchange = !rule.empty();
+  if (!rule.empty()) {
+    const exchange::Binding direct = binding_with_selector(wanted, queue);
+    const bool could_be_direct = takes_selectors(*vhost, wanted.exchange);
+    if (topics.empty()
+            ? could_be_direct && (!is_stored(*vhost, direct) || allow_rule_format(control))
+            : vhost->routes.contains(direct)) {
+      first.binding = direct;
+    } else {
+      if (topics.empty()) put_subscription_router(control, *vhost, queue, rule);
+      if (could_be_direct) request_rule_format(control);
+      first.binding.to_exchange = true;
+    }
+  }
   change_binding(control, first, reply);
+}
+
+bool has_subscription_routers(const Control& control) {
+  return std::ranges::any_of(control.vhosts.all(), [](const auto& it) {
+    return !router_replacements(*it.second).empty();
+  });
+}
+
+// Both steps are in one transaction. If that fails, the next start tries again.
+void convert_subscription_routers(Control& control) {
+  for (const auto& [name, vhost] : control.vhosts.all()) {
+    for (const exchange::Binding& binding : router_replacements(*vhost)) {
+      add_binding(control, *vhost, binding, config::Origin::kClient);
+      remove_bindings(control, *vhost, vhost->routes.bindings_from(binding.destination),
+                      /*may_auto_delete=*/true);
+    }
+  }
 }
 
 protocol::AmqpError subscription_in_use_error(const std::string& queue, const std::string& vhost) {

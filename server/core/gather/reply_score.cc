@@ -10,14 +10,13 @@ namespace leveret::server {
 
 ReplyScore score_reply(const GatherRanking& ranking, const queue::Message& reply,
                        exchange::MessageFields& fields) {
-  static const std::uint64_t body_bytes_max = config::RouterSettings().body_bytes_max;
-  exchange::RouteRequest request{.exchange = reply.exchange(),
-                                 .routing_key = reply.routing_key(),
-                                 .properties = reply.properties(),
-                                 .body = reply.body()};
-  if (ranking.field->kind != config::rule::Field::Kind::kJson) request.headers = headers_of(reply);
+  const exchange::RouteRequest request{.exchange = reply.exchange(),
+                                       .routing_key = reply.routing_key(),
+                                       .headers = headers_of(reply),
+                                       .properties = reply.properties(),
+                                       .body = reply.body()};
   fields.forget();
-  fields.show(request, body_bytes_max);
+  fields.show(request);
   const config::rule::Value value = fields.get(*ranking.field);
   if (value.is_number()) return {value, {}};
   const config::rule::Value number = config::rule::number_in(value.text);

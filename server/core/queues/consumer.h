@@ -49,6 +49,7 @@ struct ConsumeResult {
   std::optional<protocol::AmqpError> error;
   ConsumerId id;
   std::int64_t ack_timeout_ms = 0;  // See QueueHost::ack_timeout_ms().
+  bool is_auto_delete = false;
 };
 
 }  // namespace leveret::server

@@ -71,7 +71,7 @@ void DeadLetters::settle(const Letter& letter) {
 
 void DeadLetters::count_published(const Letter& letter, const Route& route) {
   const auto vhost = routes_of(loop_).find(letter.vhost);
-  if (vhost == nullptr) return;
+  if (vhost == nullptr || letter.attempts > 0) return;
   vhost->tallies->count(letter.exchange, FlowCount::kDeadLettersIn);
   if (!route.events.empty()) vhost->tallies->count(*route.routes, route.events);
   // The default exchange has no events.
@@ -79,16 +79,18 @@ void DeadLetters::count_published(const Letter& letter, const Route& route) {
     vhost->tallies->count("", FlowCount::kUnmatched);
 }
 
-bool DeadLetters::count_lost(const Letter& letter, QueueLosses::Cause cause, bool taken) {
+bool DeadLetters::count_lost(const Letter& letter, QueueLosses::Cause cause, bool taken,
+                             std::string_view because) {
   std::optional<DiscardLabel> kept;
   if (!letter.delayed) {
-    kept = discard(loop_, {letter.queue_id, letter.vhost, cause, letter.exchange, letter.key()});
+    kept = discard(loop_,
+                   {letter.queue_id, letter.vhost, cause, letter.exchange, letter.key(), because});
     if (kept) kept->queue = letter.queue;
   } else if (const auto vhost = routes_of(loop_).find(letter.vhost)) {
-    Discard what{DiscardReason::kUnroutable};
+    Discard what{.reason = DiscardReason::kUnroutable, .because = because};
     if (cause == QueueLosses::Cause::kNoRoute) {
       vhost->tallies->note_unroutable(letter.exchange, letter.key(), ConnectionId(), nullptr,
-                                      loop_.now());
+                                      loop_.now(), because);
     } else {
       what = delayed_discard(cause);
       discard(*vhost, letter.exchange, what);
@@ -109,7 +111,9 @@ bool DeadLetters::count_lost(const Letter& letter, QueueLosses::Cause cause, boo
 
 bool DeadLetters::count_unrouted(const Letter& letter, const Routed& routed) {
   using enum QueueLosses::Cause;
-  if (!routed.filtered) return count_lost(letter, kNoRoute);
+  if (!routed.filtered)
+    return count_lost(letter, kNoRoute, /*taken=*/false,
+                      describe_body_problem(routed.body_problem));
   return count_lost(letter, routed.duplicate ? kDuplicate : kFiltered);
 }
 
@@ -121,8 +125,20 @@ bool DeadLetters::count_outcome(const Letter& letter, const LetterOutcome& outco
   if (letter.effect.kept && !outcome.offered) return false;
   if (outcome.refused) return count_lost(letter, kRefused, taken);
   if (outcome.cycle) return count_lost(letter, kCycle, taken);
-  // Its queues were deleted after it was routed.
-  return !outcome.offered && count_lost(letter, kNoRoute);
+  if (outcome.offered) return false;
+  // Its queues were deleted after it was routed. The next routes may lead to an alternate exchange.
+  constexpr int kAttemptsMax = 8;
+  if (letter.attempts == kAttemptsMax || letter.admitted_to || loop_.loops().stopping())
+    return count_lost(letter, kNoRoute);
+  loop_.call_at(
+      loop_.now() + (MonotonicMs{2} << letter.attempts),
+      [this, letter, recorded = begin_recording(), left = begin_leaving(letter.source)](Loop&) {
+        ++letters_.emplace_back(letter).attempts;
+        publish_all();
+        recorded();
+        left();
+      });
+  return true;
 }
 
 std::pair<std::function<void()>, std::function<void()>> DeadLetters::begin_move(
@@ -175,7 +191,7 @@ Routed DeadLetters::find_targets(const Letter& letter, const VhostView& vhost,
   // Thousands of letters can die at once, and they are all routed in this turn. So after much work,
   // the next ones only get a small part of the limit, and wait if that is too little.
   constexpr MonotonicMs kCautiousMs = 500;
-  const bool cautious = loop_.now() < cautious_until_;
+  const bool cautious = loop_.now() < cautious_until_ && letter.attempts == 0;
   if (cautious) request.work_max /= 500;
   const MessageSource source =
       letter.delayed ? MessageSource::kDelayEnded : MessageSource::kDeadLetter;
@@ -185,6 +201,8 @@ Routed DeadLetters::find_targets(const Letter& letter, const VhostView& vhost,
   if (!cautious && rule_work_ > config::rule::kMessageWorkMax) {
     cautious_until_ = loop_.clock().now_ms() + kCautiousMs;
   }
+  // A letter whose move has begun cannot go back to its queue.
+  if (letter.attempts > 0) routed.too_costly = false;
   if (routed.too_costly) postpone(letter, cautious ? 0 : routed.routes_version);
   return routed;
 }

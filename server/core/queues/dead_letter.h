@@ -85,6 +85,7 @@ class DeadLetters {
   struct Letter {
     queue::Effect effect;
     QueueId queue_id;
+    int attempts = 0;  // that have found only deleted queues
     queue::store::QueueStore::Key source = 0;
     std::string vhost;
     std::string queue;
@@ -147,7 +148,8 @@ class DeadLetters {
   // Counts the letter as lost in the queue where it has died, or a delayed message at its exchange.
   // These three return true if the DiscardKeeper will settle the letter, which it never does for
   // one that another queue has `taken`.
-  bool count_lost(const Letter& letter, QueueLosses::Cause cause, bool taken = false);
+  bool count_lost(const Letter& letter, QueueLosses::Cause cause, bool taken = false,
+                  std::string_view because = {});
   bool count_unrouted(const Letter& letter, const Routed& routed);
   // Counts one loss if any of the letter's queues has not got it.
   bool count_outcome(const Letter& letter, const LetterOutcome& outcome, bool taken);

@@ -92,6 +92,7 @@ void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what) {
 std::optional<DiscardLabel> discard(Loop& loop, const LostDeadLetter& letter) {
   Discard what = dead_letter_discard(letter.cause);
   what.dead_letter = true;
+  if (!letter.because.empty()) what.because = letter.because;
   QueueHost* source = queues_of(loop).find(letter.source);
   std::optional<DiscardLabel> kept;
   if (is_keeping(loop) && !what.intended &&

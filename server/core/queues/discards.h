@@ -42,6 +42,7 @@ struct LostDeadLetter {
   QueueLosses::Cause cause;
   std::string_view exchange;
   std::string_view routing_key;
+  std::string_view because = {};  // replaces the usual text of the cause
 };
 // Call it on the source's loop. Returns a label without a queue if the letter is to be kept.
 std::optional<DiscardLabel> discard(Loop& loop, const LostDeadLetter& letter);

@@ -24,11 +24,11 @@ void ExchangeTallies::count(const exchange::RouteSnapshot& routes,
 
 void ExchangeTallies::note_unroutable(std::string_view exchange, std::string_view routing_key,
                                       ConnectionId from, const DescribePublisher& describe,
-                                      MonotonicMs now) {
+                                      MonotonicMs now, std::string_view because) {
   Tally& tally = tally_of(exchange);
   tally.discards.add(
       {.reason = DiscardReason::kUnroutable,
-       .because = exchange.empty() ? "the routing key is not the name of a queue" : ""});
+       .because = exchange.empty() ? "the routing key is not the name of a queue" : because});
   const std::uint64_t order = ++tally.counts[FlowCount::kUnroutable];
   std::vector<KeptKey>& keys = tally.keys;
   auto entry = std::find_if(keys.begin(), keys.end(), [&](const KeptKey& it) {

@@ -30,9 +30,10 @@ class ExchangeTallies {
   void count(std::string_view exchange, FlowCount what) { ++tally_of(exchange).counts[what]; }
   DiscardTally& discards(std::string_view exchange) { return tally_of(exchange).discards; }
   // Counts a dropped message and keeps its routing key. describe() is called only if none of the
-  // kept keys is from `from`. It is empty if the publisher is not known.
+  // kept keys is from `from`. It is empty if the publisher is not known. See also Discard::because.
   void note_unroutable(std::string_view exchange, std::string_view routing_key, ConnectionId from,
-                       const DescribePublisher& describe, MonotonicMs now);
+                       const DescribePublisher& describe, MonotonicMs now,
+                       std::string_view because = {});
 
   // Returns the counts by exchange name, and starts again from 0.
   Flows take();

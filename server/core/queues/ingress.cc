@@ -163,7 +163,10 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
           ? route_around_cycles(loop, vhost, request, queues, &routed)
           : run_router(loop, vhost, request, queues, &routed);
   if (const auto& events = routes_of(loop).router().events(); !events.empty()) [[unlikely]] {
-    routed.filtered = is_filtered(events);
+    // A message that a rule could not read is lost, and was not left out on purpose.
+    routed.body_problem = outcome.body_problem;
+    routed.filtered = routed.body_problem == exchange::BodyProblem::kNone && is_filtered(events);
+    if (routed.filtered && !request.probe) routes_of(loop).offer_sample(vhost, request);
     if (!request.probe && !is_counted) vhost.tallies->count(*vhost.routes, events);
   }
   routed.routes_version = vhost.routes->version();
@@ -186,7 +189,8 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   }
 
   const exchange::RouteTables& tables = vhost.routes->tables();
-  if (source == kClient && routed.delayed && (request.mandatory || tables.routers > 0))
+  if (source == kClient && routed.delayed &&
+      (request.mandatory || tables.routers + tables.extra_rules > 0))
     probe_after_delay(loop, vhost, request, queues, &routed);
   // A control queue would refuse the broker's message, and the refusal would come back here.
   if (source == kBroker)

@@ -42,6 +42,7 @@ struct Routed {
     slip_change = exchange::SlipChange::kNone;
     histories.clear();
     rule_work = 0;
+    body_problem = exchange::BodyProblem::kNone;
     too_costly = delayed = to_control_queue = filtered = duplicate = false;
   }
 
@@ -51,10 +52,11 @@ struct Routed {
   std::uint64_t rule_work = 0;  // that content rules have spent
   // The rules have exceeded the work limit. There are no queues, but the message is not unroutable.
   bool too_costly = false;
-  // For these three, see exchange::RouteOutcome.
+  // For these four, see exchange::RouteOutcome.
   bool cacheable = false;
   bool delayed = false;
   bool to_control_queue = false;
+  exchange::BodyProblem body_problem = exchange::BodyProblem::kNone;
   bool filtered = false;   // see is_filtered()
   bool duplicate = false;  // a deduplicating exchange has left the message out
   // Null unless the message has met a deduplicating exchange. The publishing code passes

@@ -50,6 +50,29 @@ void LoopRoutes::install(const std::string& vhost, exchange::RouteSnapshotRef ro
   });
 }
 
+void LoopRoutes::offer_sample(const VhostView& vhost, const exchange::RouteRequest& request) {
+  loop_.assert_home();
+  // One sample in a second, after a burst of twenty.
+  constexpr MonotonicMs kPriceMs = 1000;
+  constexpr MonotonicMs kCreditMs = 20 * kPriceMs;
+  constexpr std::size_t kBytesMax = 64 << 10;
+  if (!on_sample_ || request.body.size() > kBytesMax ||
+      samples_paid_until_ > loop_.now() + kCreditMs)
+    return;
+  for (const exchange::RouteEvent& event : router_.events()) {
+    const exchange::Exchange& source = **vhost.routes->tables().exchanges.find(event.exchange);
+    if (!source.wants_sample.load(std::memory_order_relaxed) ||
+        event.kind != exchange::RouteEvent::Kind::kFiltered)
+      continue;
+    source.wants_sample = false;
+    samples_paid_until_ = std::max(samples_paid_until_, loop_.now()) + kPriceMs;
+    const queue::Message::Parts parts{request.exchange, request.routing_key, request.properties,
+                                      request.body.size()};
+    return on_sample_(vhost.name, std::string(source.name.view()),
+                      queue::Message::create(parts, request.body));
+  }
+}
+
 void LoopRoutes::set_tails(const std::string& vhost,
                            const std::vector<std::shared_ptr<Tail>>& tails) {
   loop_.assert_home();

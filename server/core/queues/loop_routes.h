@@ -11,6 +11,7 @@
 
 #include "exchange/route_snapshot.h"
 #include "exchange/router.h"
+#include "queue/message.h"
 #include "server/core/queues/exchange_tallies.h"
 #include "server/runtime/loop/loop.h"
 
@@ -44,6 +45,13 @@ class LoopRoutes {
   // A new tail misses the messages of cached routes until the next install().
   void set_tails(const std::string& vhost, const std::vector<std::shared_ptr<Tail>>& tails);
   void on_removed(std::function<void(const VhostView&)> call) { on_removed_ = std::move(call); }
+  // Gets a copy of a message that the rules of an exchange have left out, soon after they changed.
+  using SampleTaker = std::function<void(const std::string& vhost, const std::string& exchange,
+                                         const queue::MessageRef&)>;
+  void on_sample(SampleTaker call) { on_sample_ = std::move(call); }
+  // Call it after router() has routed the request, and a filter has left it out.
+  void offer_sample(const VhostView& vhost, const exchange::RouteRequest& request);
+
   // Returns, by vhost, what was counted at exchanges since the last call.
   std::map<std::string, ExchangeTallies::Flows> take_flows();
 
@@ -56,6 +64,8 @@ class LoopRoutes {
   Loop& loop_;
   std::map<std::string, std::shared_ptr<VhostView>, std::less<>> vhosts_;
   std::function<void(const VhostView&)> on_removed_;
+  SampleTaker on_sample_;
+  MonotonicMs samples_paid_until_ = 0;
   exchange::Router router_;
   std::vector<QueueId> scratch_;
   const std::string node_;

@@ -6,15 +6,6 @@
 #include "server/core/queues/ingress.h"
 
 namespace leveret::server {
-namespace {
-
-std::uint64_t rule_body_bytes_max() {
-  static const std::uint64_t bytes = config::RouterSettings().body_bytes_max;
-  return bytes;
-}
-
-}  // namespace
-
 config::rule::FieldSource& MessageFieldReader::open(const queue::Message& message) {
   request_ = route_request_of(message, message.exchange());
   return open_request(request_);
@@ -22,7 +13,7 @@ config::rule::FieldSource& MessageFieldReader::open(const queue::Message& messag
 
 config::rule::FieldSource& MessageFieldReader::open_request(const exchange::RouteRequest& request) {
   fields_.forget();
-  fields_.show(request, rule_body_bytes_max());
+  fields_.show(request);
   return fields_;
 }
 
@@ -42,7 +33,7 @@ config::rule::Value MessageFieldReader::read_large_body(const queue::Message& me
   using Kind = config::rule::Field::Kind;
   const std::string_view body =
       protocol::amqp10::unwrapped_body(message.properties(), message.body());
-  if (body.size() <= rule_body_bytes_max()) return {};
+  if (body.size() <= config::kExaminedBodyDefault) return {};
   if (field.kind == Kind::kBody) {
     spend(message.body_size());
     return config::rule::Value::of_text(body);

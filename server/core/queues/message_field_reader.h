@@ -21,6 +21,10 @@ class MessageFieldReader final : public queue::FieldReader {
   // As open(). The result is valid only while `request` lives.
   config::rule::FieldSource& open_request(const exchange::RouteRequest& request);
 
+  bool has_refused_large_body() override {
+    return fields_.body_problem() == exchange::BodyProblem::kTooLarge;
+  }
+
  private:
   exchange::RouteRequest request_;
   exchange::MessageFields fields_;

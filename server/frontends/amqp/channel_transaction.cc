@@ -17,6 +17,7 @@ void Channel::rollback() {
 
 void Channel::commit() {
   session_.loop().assert_home();
+  if (publisher_.transaction().pauses_for_deletion([this] { commit(); })) return;
   commit_refused_ = false;
   const Published published = publisher_.commit();
   commit_refused_ |= published.refused;

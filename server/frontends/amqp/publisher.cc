@@ -142,6 +142,12 @@ void Publisher::finish_publish() {
       if (error) fail(*error);
     });
   }
+  const auto retry = [this](const queue::MessageRef& same) {
+    message_ = same;
+    finish_publish();
+  };
+  if (incoming_.pauses_for_deletion(message_, retry)) [[unlikely]]
+    return message_.reset();
   incoming_.submit(
       std::move(message_),
       [this](const AmqpError& error) {

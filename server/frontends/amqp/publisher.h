@@ -62,6 +62,7 @@ class Publisher {
   void write_confirms(bool all = true);
   // See PublishTransaction::commit().
   Published commit();
+  PublishTransaction& transaction() { return transaction_; }
   // Drops what is collected, and a message that is half here.
   void discard();
 

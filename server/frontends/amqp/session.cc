@@ -280,6 +280,7 @@ void Session::fail(ChannelId channel, protocol::AmqpError error) {
     LoopSet loops;
     gone->clean_up(&loops);
   }
+  hold_output_for_deletions();
   fsm_.fail_channel(channel, error, output_.buffer());
   channels_.remove(channel);
   touch_output();

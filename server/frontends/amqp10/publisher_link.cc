@@ -183,6 +183,8 @@ void PublisherLink::declare_and_publish(const IncomingDelivery& delivery,
 
 void PublisherLink::submit(const IncomingDelivery& delivery, queue::MessageRef message) {
   SessionPublisher& publisher = session().publisher();
+  const auto retry = [this, delivery](const queue::MessageRef& same) { submit(delivery, same); };
+  if (publisher.incoming().pauses_for_deletion(message, retry)) return;
   publisher.incoming().submit(
       std::move(message),
       [this, delivery](const protocol::AmqpError& refusal) { refuse(delivery, refusal); },

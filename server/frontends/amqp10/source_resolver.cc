@@ -23,8 +23,6 @@
 namespace leveret::server::amqp10 {
 namespace {
 
-constexpr std::string_view kSubscriptionPrefix = "amqp10-subscription-";
-
 // Returns "amqp10-subscription-CONTAINER:NAME". Both parts are percent-encoded, so that different
 // subscriptions never have the same queue. A global subscription has an empty container.
 std::string subscription_queue(std::string_view container, std::string_view name, bool durable) {

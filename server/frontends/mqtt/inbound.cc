@@ -79,6 +79,7 @@ bool Inbound::on_publish(wire::Publish publish) {
     return true;
   }
   queue::MessageRef message = queue::Message::create(parts, publish.payload);
+  if (incoming_.pauses_for_deletion(message, [](const auto&) {})) return false;
   std::uint64_t number = 0;
   if (publish.qos > 0) {
     incoming_.set_confirming(true);

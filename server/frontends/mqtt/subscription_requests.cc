@@ -234,7 +234,7 @@ void Subscriptions::unbind(const BatchRef& batch) {
       connection_.outbound().cancel_retained(filter);
       if (sys_feed_) sys_feed_->remove(filter);
     }
-    answer(wire::PacketType::kUnsuback, *batch);
+    connection_.await_auto_deletes([this, batch] { answer(wire::PacketType::kUnsuback, *batch); });
   });
 }
 

@@ -56,7 +56,9 @@ Handled Sender::on_send(const wire::Frame& frame) {
     incoming_.charge(frame.body.size());
     return session_.transactions().add(*transaction, publication);
   }
-  submit(frame.body);
+  queue::MessageRef message = make_message(frame.body);
+  if (incoming_.pauses_for_deletion(message, [](const auto&) {})) return Handled::kRepeat;
+  submit(std::move(message));
   return Handled::kDone;
 }
 
@@ -101,12 +103,12 @@ bool Sender::check(const Publication& publication) {
   return !error;
 }
 
-void Sender::submit(std::string_view body) {
+void Sender::submit(queue::MessageRef message) {
   const std::optional<std::string>& wanted = session_.wanted_receipt();
   incoming_.set_confirming(wanted.has_value());
   std::uint64_t receipt = 0;
   incoming_.submit(
-      make_message(body), [this](const protocol::AmqpError& error) { session_.refuse(error); },
+      std::move(message), [this](const protocol::AmqpError& error) { session_.refuse(error); },
       [&](const RoutedPublish& publish) {
         queues_loop_ = common_loop(*publish.queues);
         if (wanted) receipt = session_.receipts().add({.id = wanted, .messages = 1});

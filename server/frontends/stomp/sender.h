@@ -39,7 +39,7 @@ class Sender {
  private:
   // Empty: the queue of destination_ needs no declaration.
   std::optional<Handled> declare_queue(const wire::Frame& frame);
-  void submit(std::string_view body);
+  void submit(queue::MessageRef message);
 
   StompSession& session_;
   IncomingPublish incoming_;

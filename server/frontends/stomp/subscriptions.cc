@@ -7,6 +7,7 @@
 #include "config/model/refusals.h"
 #include "config/model/router_binding.h"
 #include "config/rule/parser.h"
+#include "exchange/content/field_advice.h"
 #include "server/frontends/stomp/session.h"
 #include "server/runtime/process/log_area.h"
 
@@ -18,12 +19,34 @@ struct Subscriptions::Setup {
   std::shared_ptr<const config::rule::Expression> rule;
   bool is_temporary = false;
   bool is_to_topic = false;
-  // A durable subscription to a router may be bound with the selector of an earlier SUBSCRIBE.
+  bool is_to_router = false;
+  // A durable subscription may be bound with the selector of an earlier SUBSCRIBE.
   bool may_have_old_selectors = false;
   std::vector<exchange::Binding> old_selectors;
 
   std::string& queue_name() { return request.queue.declaration.name; }
 };
+
+namespace {
+
+// Returns true after the first warning.
+bool warn_of_properties(const config::rule::Expression& part, const std::string& connection) {
+  const bool is_header = part.field && part.field->kind == config::rule::Field::Kind::kHeader;
+  const std::string property = is_header ? exchange::property_like(part.field->name) : "";
+  // STOMP spells its own headers with hyphens, so user_id and userId are ordinary headers.
+  if (property.empty() || (part.field->name.find_first_of("_ITE") != property.npos &&
+                           !part.field->name.starts_with("JMS")))
+    return std::ranges::any_of(part.operands,
+                               [&](const auto& it) { return warn_of_properties(it, connection); });
+  log_of(LogArea::kConnection)
+      .warn(
+          "connection {}: the selector reads the header {}, which the broker keeps as a property; "
+          "write properties.{}",
+          connection, part.field->name, property);
+  return true;
+}
+
+}  // namespace
 
 Receiver::Taken Subscription::deliver(const queue::Effect& delivery) {
   if (delivery.appended) session->note_reliance();
@@ -132,10 +155,14 @@ ErrorResult Subscriptions::prepare(Setup& setup) const {
   if (auto refusal = client.access().bind(binding)) return refusal;
   const auto source = client.vhost()->routes->find_exchange(binding.source);
   if (!source) return config::no_exchange_error(binding.source, client.vhost_name());
-  const bool is_to_router = source->type == exchange::ExchangeType::kRouter;
+  const exchange::ExchangeType type =
+      client.vhost()->routes->tables().find_exchange(binding.source)->routes_as;
+  setup.is_to_router = source->type == exchange::ExchangeType::kRouter;
+  // A named queue may have other consumers, so the selector belongs to the consumer there.
+  const bool binds_selector = setup.is_to_router || (request.owns_queue && takes_extra_rules(type));
   setup.may_have_old_selectors =
-      is_to_router && request.owns_queue && request.queue.declaration.durable;
-  if (is_to_router && request.selector) {
+      binds_selector && request.owns_queue && request.queue.declaration.durable;
+  if (binds_selector && request.selector) {
     binding.arguments =
         protocol::FieldTableBuilder().string(config::kRuleArgument, *request.selector).take();
   }
@@ -185,7 +212,13 @@ void Subscriptions::find_old_selectors(const SetupPtr& setup) {
       if (one.source == wanted.source && one.routing_key == wanted.routing_key && one != wanted)
         setup->old_selectors.push_back(one);
     }
-    go_on({}, setup, &Subscriptions::bind_queue);
+    const bool is_conversion = !setup->is_to_router && setup->old_selectors.size() == 1 &&
+                               setup->old_selectors[0].arguments.empty();
+    if (!is_conversion) return go_on({}, setup, &Subscriptions::bind_queue);
+    // Until the conversion, the consumer alone applies the selector.
+    session_.client().check_rule_format([this, setup](bool is_allowed) {
+      go_on({}, setup, is_allowed ? &Subscriptions::bind_queue : &Subscriptions::consume);
+    });
   });
 }
 
@@ -195,7 +228,7 @@ void Subscriptions::bind_queue(const SetupPtr& setup) {
   });
 }
 
-// The new binding exists already, so no message is missed and an auto-delete router stays.
+// The new binding exists already, so no message is missed and an auto-delete exchange stays.
 void Subscriptions::unbind_old_selectors(const SetupPtr& setup) {
   if (setup->old_selectors.empty()) return consume(setup);
   const auto unbound = [this, setup](const ErrorResult& error) {
@@ -225,7 +258,10 @@ void Subscriptions::consume(const SetupPtr& setup) {
   added->has_id = request.has_id;
   added->has_binding = request.needs_binding();
   added->ack = request.ack;
-  if (request.owns_queue) added->filter = setup->rule;
+  // A durable queue may have messages from before its binding got this selector.
+  if (request.owns_queue && (setup->binding.arguments.empty() || setup->may_have_old_selectors))
+    added->filter = setup->rule;
+  if (setup->rule) warn_of_properties(*setup->rule, session_.name());
   // RabbitMQ's consumer tags. A stream stores the offset of its consumer under this name.
   added->tag = (request.has_id ? "T_" : "Q_") + request.id;
   added->terms = {.no_ack = request.ack == AckMode::kAuto, .prefetch = request.prefetch};

@@ -103,6 +103,7 @@ Handled Transactions::on_commit(const wire::Frame& frame) {
     if (session_.is_paused()) return Handled::kRepeat;
     if (!route_next(*transaction)) return Handled::kDone;
   }
+  if (transaction->routed.pauses_for_deletion([] {})) return Handled::kRepeat;
   ClientConsumers& channel = session_.channel();
   for (const Settlement& settlement : std::exchange(transaction->settlements, {})) {
     ClientConsumers::Entries taken;

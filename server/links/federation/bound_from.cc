@@ -36,6 +36,7 @@ LinkBindings distinct_bindings(std::vector<exchange::Binding> bindings, bool of_
     // all messages, and the rule is applied here.
     if (of_router && protocol::FieldTable(binding.arguments).find(config::kRuleArgument))
       binding.routing_key = "#";
+    exchange::drop_ignored_rule(&binding);
     distinct.emplace(std::move(binding.routing_key), std::move(binding.arguments));
   }
   return distinct;

@@ -108,7 +108,8 @@ void export_objects(JsonWriter& out, const Call& call) {
     return std::tie(a.vhost, a.source, a.ordinal) < std::tie(b.vhost, b.source, b.ordinal);
   });
   out.array("bindings", [&] {
-    for (const ListedBinding& it : bindings) {
+    for (ListedBinding& it : bindings) {
+      exchange::drop_ignored_rule(&it);
       if (!it.source.empty() && !has_ttl(it) && !config::belongs_to_downstream(it.destination) &&
           (it.to_exchange || queues.contains({it.vhost, it.destination})))
         write(it);

@@ -27,9 +27,10 @@ MessageRule::MessageRule(std::string_view text)
 bool MessageRule::matches(const queue::Message& message) {
   const exchange::RouteRequest request = route_request_of(message, message.exchange());
   fields_.forget();
-  fields_.show(request, body_bytes_max_, /*decompresses=*/true);
+  fields_.show(request, body_bytes_max_);
   const bool holds = config::rule::holds(rule_, fields_);
-  if (!fields_.refused_body() && !fields_.budget().exceeded()) return holds;
+  if (fields_.body_problem() != exchange::BodyProblem::kTooLarge && !fields_.budget().exceeded())
+    return holds;
   ++undecided_;
   return false;
 }

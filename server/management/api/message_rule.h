@@ -10,7 +10,7 @@
 namespace leveret::server {
 
 // A content rule that a request applies to queued messages. It runs on the thread of the request,
-// so it reads larger bodies than a router does, and also compressed ones.
+// so it reads larger bodies than a router does.
 class MessageRule {
  public:
   // Throws std::invalid_argument for an invalid rule.

@@ -57,13 +57,13 @@ void write_route_step(JsonWriter& out, const exchange::ExchangeSpec& spec,
       .field("binding_count", all.size());
   if (spec.delay_queue) out.field("delay_ms", exchange::delay_of(request.headers));
   if (routing_type(spec) == exchange::ExchangeType::kRoutingSlip) write_slip(out, request);
-  if (is_router(spec)) {
-    write_rule_cost(out, cost);
-    out.objects("warnings", exchange::advise_on_rules(spec, bindings, request),
-                [&](const exchange::RuleAdvice& advice) {
-                  write_fields(out, *advice.binding);
-                  out.field("warning", advice.text);
-                });
+  if (is_router(spec)) write_rule_cost(out, cost);
+  if (const auto warnings = exchange::advise_on_rules(spec, bindings, request);
+      is_router(spec) || !warnings.empty()) {
+    out.objects("warnings", warnings, [&](const exchange::RuleAdvice& advice) {
+      write_fields(out, *advice.binding);
+      out.field("warning", advice.text);
+    });
   }
   out.objects("taken", std::span(all).first(taken), write_binding);
   out.objects("near_misses",

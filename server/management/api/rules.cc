@@ -163,7 +163,7 @@ HttpResponse delete_rule(Call& call) {
 }
 
 HttpResponse get_router(Call& call) {
-  constexpr std::array kConflicts{"all", "first", "last", "reject"};
+  constexpr std::array kConflicts{"all", "first", "last", "reject", "share", "latest"};
   const RouterName name{call["vhost"], call.exchange("router")};
   std::optional<RouterReport> report;
   call_on(call.node.loops.control(),

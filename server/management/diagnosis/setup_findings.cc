@@ -238,6 +238,16 @@ void add_refused_control_messages(std::vector<Finding>& all, const BrokerContext
   });
 }
 
+void add_ignored_rules(std::vector<Finding>& all, const BrokerContext& node) {
+  call_on(node.loops.control(), [&all](Loop& loop) {
+    for (const auto& [name, vhost] : loop.part<Control>().vhosts.all()) {
+      for (const auto& [source, count] : vhost->routes.ignored_rules())
+        all.push_back(setup_finding(Severity::kWarning, "rule_ignored", "exchange", {name, source},
+                                    {{"n", count}}));
+    }
+  });
+}
+
 void add_link_typos(std::vector<Finding>& all, const config::Catalog& catalog, Shovels& shovels) {
   for (const auto& [id, parameter] : catalog.parameters) {
     const std::string warning = config::uri_option_warning(parameter);
@@ -271,6 +281,7 @@ void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node, co
   add_unordered_groups(all, stats);
   add_lost_queues(all, stats.queues);
   add_refused_control_messages(all, node, stats);
+  add_ignored_rules(all, node);
   add_reload_findings(all, node);
   add_link_typos(all, *catalog, shovels);
 }

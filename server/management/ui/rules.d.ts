@@ -21,7 +21,7 @@ type Rule = RuleTerms & {
 type RefusedMessage = Texts<'reason' | 'error' | 'body'> & { timestamp_ms: number; user: string | null };
 type RuleCost = { evaluations?: number; unindexed_count: number; unindexed: RuleTerms[] };
 type RouterReport = {
-  conflict: 'all' | 'first' | 'last' | 'reject';
+  conflict: 'all' | 'first' | 'last' | 'reject' | 'share' | 'latest';
   rule_count: number;
   cost: RuleCost;
   unmatched: MatchFigures;

@@ -170,7 +170,7 @@ def test_no_user_gets_more_from_a_subscription_than_its_permissions_allow(start_
         assert raw.send("attach", name="sub", handle=0, role=True).ended().condition == DENIED
     link = owner.receiver("secret", **filtered)
     assert numbers(link) == [1]
-    eventually(lambda: declared(node) == ["amqp10-subscription-app:sub"] * 2)
+    eventually(lambda: declared(node) == ["amqp10-subscription-app:sub"])
     node.api("PUT", "topic-permissions/%2F/guest", {"exchange": "amq.topic", "write": "", "read": "^open$"})
     assert link.ended().condition == DENIED
 

@@ -9,13 +9,13 @@ TRAPS = """listeners: [{address: 127.0.0.1, port: 0}]
 users: [{name: app, password: secret, tags: [admin]}]
 exchanges: [{name: events, type: topic, arguments: {alternate-exchange: lost}}]
 queues: [jobs]
-bindings: [{source: events, destination: jobs, arguments: {x-rule: "total > 1"}}]
+bindings: [{source: events, destination: jobs, arguments: {x-rile: "total > 1"}}]
 """
 WARNINGS = ["leveret.yaml:2:8: users: none of these users can log in to the management UI",
             "leveret.yaml:2:46: users[0].tags[0]: the tag 'admin' is unknown",
             "leveret.yaml:2:9: users[0]: user 'app' has no permissions",
             "leveret.yaml:3:73: exchanges[0].arguments.alternate-exchange: exchange 'lost' is not declared",
-            "leveret.yaml:5:68: bindings[0].arguments.x-rule: has no effect on an exchange of type topic"]
+            "leveret.yaml:5:68: bindings[0].arguments.x-rile: has no effect on an exchange of type topic"]
 
 
 def test_the_check_the_start_and_a_reload_give_the_same_warnings(start_daemon, tmp_path):

@@ -152,8 +152,8 @@ def test_a_chain_ends_at_max_hops(site):
     assert third.take(1) == [2]
 
 
-@pytest.mark.parametrize(("kind", "crossed"), [("x-router", 1), ("topic", 3)])
-def test_a_rule_is_applied_on_the_upstream_if_that_has_a_router(site, kind, crossed):
+@pytest.mark.parametrize("kind", ["x-router", "topic"])
+def test_a_rule_is_applied_on_the_upstream(site, kind):
     up, down = site(kind=kind), site(kind="x-router")
     down.channel.bind("q", "x", "", {"x-rule": "amount > 1"})
     down.follow(up).await_links()
@@ -161,7 +161,7 @@ def test_a_rule_is_applied_on_the_upstream_if_that_has_a_router(site, kind, cros
         up.publish([amount], headers={"amount": amount})
     assert down.take(1) == [2]
     eventually(lambda: up.link_queues()[0]["messages"] == 0)
-    assert down.links()[0]["forwarded"] == crossed
+    assert down.links()[0]["forwarded"] == 1
 
 
 def test_a_refused_binding_does_not_stop_the_others(site):

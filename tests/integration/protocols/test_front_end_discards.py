@@ -34,7 +34,8 @@ def test_mqtt_deliveries_that_are_too_large_or_local(start_node, qos):
 @pytest.mark.parametrize("ack", ["auto", "client"])
 def test_messages_that_a_stomp_selector_leaves_out(start_node, ack):
     node = start_node()
-    node.stomp().subscribe("/topic/t", ack=ack, selector="keep = 'yes'").publish("/topic/t", keep="no")
+    node.api("PUT", "exchanges/%2F/e", {"type": "x-random"})
+    node.stomp().subscribe("/exchange/e", ack=ack, selector="keep = 'yes'").publish("/exchange/e", keep="no")
     await_balance(node, acknowledged=0, discarded=1)
 
 

@@ -191,13 +191,20 @@ def test_a_selector_leaves_messages_in_a_queue_and_discards_those_of_a_topic(cli
     assert amqp.ready("sizes") == 2
 
 
-def test_a_resumed_subscription_to_a_router_keeps_only_its_new_selector(daemon, client, amqp):
-    amqp.exchange("resumed", "x-router", auto_delete=True)
+@pytest.mark.parametrize("kind", ["x-router", "topic"])
+def test_a_resumed_subscription_keeps_only_its_new_selector(daemon, client, amqp, kind):
+    amqp.exchange(kind, kind, auto_delete=True)
     for selector in ("body.a = 1", "body.a = 2", "body.a = 2", "body.a=2", None, "body.a = 3"):
-        client.subscribe("/exchange/resumed", durable="true", auto_delete="false", selector=selector)
+        client.subscribe(f"/exchange/{kind}", durable="true", auto_delete="false", selector=selector)
         client.call("UNSUBSCRIBE", id="s")
-        bindings = Api(daemon)("GET", "exchanges/%2F/resumed/bindings/source")
+        bindings = Api(daemon)("GET", f"exchanges/%2F/{kind}/bindings/source")
         assert [it["arguments"].get("x-rule") for it in bindings] == [selector]
+
+
+def test_a_sender_attaches_a_recipient_list(client, amqp):
+    queues = [amqp.queue(f"recipient{i}") for i in range(4)]
+    client.publish("/amq/queue/recipient0", "m", CC="recipient1, recipient2", BCC="recipient3")
+    assert all("BCC" not in amqp.get_soon(queue).properties["headers"] for queue in queues)
 
 
 def test_a_stream_is_read_from_an_offset(client):

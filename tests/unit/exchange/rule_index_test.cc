@@ -62,9 +62,16 @@ std::string one_of(std::mt19937& random, std::initializer_list<const char*> text
   return texts.begin()[random() % texts.size()];
 }
 
+std::string one_of(std::mt19937& random, std::initializer_list<const char*> forms,
+                   const std::string& field) {
+  std::string text = one_of(random, forms);
+  return text.replace(text.find('#'), 1, field);
+}
+
 std::string draw_number(std::mt19937& random) {
-  return one_of(random, {"0", "-0.0", "1", "1.5", "2", "3", "9007199254740991",
-                         "9007199254740992.0", "9007199254740993"});
+  return one_of(random,
+                {"0", "-0.0", "1", "1.5", "2", "3", "9007199254740991", "9007199254740992.0",
+                 "9007199254740993", "18446744073709551001", "18446744073709551002"});
 }
 
 // The index covers these terms, and they are few enough that rules share them.
@@ -72,7 +79,33 @@ std::string draw_indexed_term(std::mt19937& random) {
   const std::string field = filled(
       one_of(random, {"body.f#", "body.o.f#", "body.f0", "body.f1", "body.a[*]"}), random() % 10);
   const std::string op = one_of(random, {" < ", " <= ", " > ", " >= ", " = "});
-  switch (random() % 9) {
+  switch (random() % 17) {
+    case 9:
+      return field + one_of(random, {" IS NULL", " IS NOT DISTINCT FROM 1", " NOT BETWEEN 1 AND 2",
+                                     " IN (0, 1, 2, 3, 4, 5, 6, 7, 'x')",
+                                     " IN (1.0, 2, 4, 5, 6, 7, 8, 'xyx', 18446744073709551001)"});
+    case 10:
+      return one_of(random, {"EXISTS(", "NOT EXISTS(", "FALSE = EXISTS("}) + field + ")";
+    case 11:
+      return one_of(random, {"body", "LOWER(body)", "body.a[*]"}) +
+             filled(one_of(random, {" LIKE '%f#\":1%'", " LIKE '%#,%'", " LIKE '%y%'",
+                                    " LIKE '{%#_:2%x%'"}),
+                    random() % 10);
+    case 12:
+      return "ANY(body.a AS i, " + one_of(random, {"i", "ABS(i)", "i[*]"}) + op + "1" +
+             one_of(random, {" AND ", " OR "}) +
+             one_of(random, {"i < 3", "i IS NULL", "body.f0 > 1", "i = body.f1",
+                             "ANY(body.a AS j, j > 1)"}) +
+             ")";
+    case 13:
+      return "SUBSTRING(" + field + ", 2, 1)" + op + "'y'";
+    case 14:
+      return one_of(random, {"ABS(#)", "UNPACK(#, 0, 'B') - 119", "CAST(# AS TIMESTAMP)"}, field) +
+             op + draw_number(random);
+    case 15:
+      return one_of(
+          random, {"IN_CIDR(#, '10.0.0.0/8')", "IN_CIDR(#, '10.0.0.0/31')", "REGEXP_LIKE(#, 'y$')"},
+          field);
     case 0:
       return field + " LIKE " + one_of(random, {"'x%'", "'%y'", "'%xy'", "'x%x'", "'x_'", "'x'"});
     case 1:
@@ -93,7 +126,8 @@ std::string draw_body(std::mt19937& random) {
   const auto value = [&] {
     if (random() % 60 == 0) return one_of(random, {"1 2", "tru", R"("\q")", R"("a": 1)"});
     if (random() % 3 != 0) return draw_number(random);
-    return one_of(random, {R"("")", R"("x")", R"("xy")", R"("X")", R"("xyx")", "null", "[1]"});
+    return one_of(random, {R"("")", R"("x")", R"("xy")", R"("X")", R"("xyx")", "null", "[1]",
+                           R"("10.0.0.2")", R"("1970-01-01T00:00:02Z")"});
   };
   const auto members = [&] {
     std::string text;
@@ -168,6 +202,110 @@ RC_GTEST_PROP(RuleIndex, TheOrderOfTermsDoesNotChangeTheCountedWork, ()) {
     for (NumberedRules& router : routers) router.set_conflict(static_cast<Conflict>(round % 3));
     RC_ASSERT(routers[0].match(request) == routers[1].match(request));
     RC_ASSERT(routers[0].work() == routers[1].work());
+  }
+}
+
+// In a term, # is the rule's number and $ is a field, for which the message has `value`.
+struct ShapeTerm {
+  const char* form;
+  const char* value;
+};
+
+// Only rule 1007 meets one of these.
+constexpr auto kOwnTerms = std::to_array<ShapeTerm>(
+    {{"$ = #", "1007"},
+     {"$ IN (#, -#, #.5)", "1007"},
+     {"($ = # OR $ IS NULL)", "1007"},
+     {"($ = # OR NOT EXISTS($))", "1007"},
+     {"$ BETWEEN # AND #.5", "1007"},
+     {"$ LIKE '#/%'", R"("1007/a")"},
+     {"$ LIKE '%@#'", R"("a@1007")"},
+     {"LOWER($) LIKE '%word# %'", R"("a Word1007 b")"},
+     {"$ LIKE 'a/%/#/%'", R"("a/b/1007/c")"},
+     {"IN_CIDR($, '2001:#::/32')", R"("2001:1007::1")"},
+     {"UNPACK($, 1, '4s') = '#'", R"("x1007y")"},
+     {"$ = 1844674407370954#", "18446744073709541007"},
+     {"$.k# > 0", R"({"k1007": 1})"},
+     {"CAST($ AS TIMESTAMP) BETWEEN '#-01-01T00:00:00Z' AND '#-02-01T00:00:00Z'",
+      R"("1007-01-09T00:00:00Z")"},
+     {"ANY($ AS i, i.k = 'a' AND i.v = #)", R"([{"k": "a", "v": 1007}])"},
+     {"ANY($ AS i, i >= # AND i < #.5)", "[1, 1007, 9999]"}});
+// All rules meet these.
+constexpr auto kCommonTerms = std::to_array<ShapeTerm>(
+    {{"$ = 1", "1"},
+     {"$ IN (1, 2, 3, 4, 5, 6, 7, 8, 9)", "1"},
+     {"$ IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, #)", "1"},
+     {"$ < #", "1"},
+     {"$ <> #", "1"},
+     {"$ BETWEEN 1000# AND 10009999", "10009000"},
+     {"$ BETWEEN '#-01' AND '9999'", R"("9000")"},
+     {"$ LIKE 'a%'", R"("ab")"},
+     {"$ LIKE '%b%'", R"("ab")"},
+     {"($ = # OR $ IS NULL)", "null"},
+     {"$.k# IS NULL", "{}"},
+     {"$ * # > 0", "1"},
+     {"$ NOT BETWEEN # AND #.5", "1"},
+     {"IN_CIDR($, '::/0')", R"("::1")"}});
+
+RC_GTEST_PROP(RuleIndex, TheWorkForOneMatchDoesNotGrowWithTheRules, ()) {
+  std::mt19937 random = draw_random();
+  std::string names = "abcde";
+  std::shuffle(names.begin(), names.end(), random);
+  std::string form;
+  std::string body = "{";
+  for (const char name : names.substr(random() % names.size())) {
+    const ShapeTerm term = form.empty() ? kOwnTerms[random() % kOwnTerms.size()]
+                                        : kCommonTerms[random() % kCommonTerms.size()];
+    if (!form.empty()) form += " AND ";
+    for (const char c : std::string_view(term.form))
+      form += (c == '$' ? std::string("body.") + name : std::string(1, c));
+    body.append("\"").append(1, name).append("\":").append(term.value).append(",");
+  }
+  body.back() = '}';
+  RC_LOG() << form << "\n";
+  NumberedRules rules;
+  std::uint32_t next = 1000;
+  const auto work_with = [&](std::uint32_t count) {
+    for (; next < 1000 + count; ++next)
+      rules.matcher.add(NumberedRules::key(next, filled(form, next)));
+    RC_ASSERT(rules.match({.body = body}) == Numbers{1007});
+    return rules.work();
+  };
+  const std::uint64_t few = work_with(50);
+  RC_ASSERT(work_with(250) <= 2 * few);
+}
+
+// No single list tells these rules apart. With a step below the length, the lists overlap.
+RC_GTEST_PROP(RuleIndex, RulesThatCombineTheSameListsAreFoundWithoutEvaluation, ()) {
+  std::mt19937 random = draw_random();
+  const std::size_t length = 9 + random() % 4;
+  const std::size_t step = random() % 2 == 0 ? length : 1 + random() % length;
+  const auto key = [&](std::uint32_t n) {
+    std::string rule = "TRUE";
+    for (const std::uint32_t place : {1U, 8U}) {
+      rule += filled(" AND body.f# IN (", place);
+      for (std::size_t i = 0; i < length; ++i)
+        rule += filled("'#',", n / place % 8 * step + (i + n) % length);
+      rule.back() = ')';
+    }
+    return NumberedRules::key(n, rule);
+  };
+  NumberedRules rules;
+  std::array<bool, 64> is_bound{};
+  for (int round = 0; round < 150; ++round) {
+    const auto changed = static_cast<std::uint32_t>(random() % is_bound.size());
+    is_bound[changed] = !is_bound[changed];
+    is_bound[changed] ? rules.matcher.add(key(changed)) : rules.matcher.remove(key(changed));
+    const std::size_t a = random() % (9 * step);
+    const std::size_t b = random() % (9 * step);
+    Numbers expected;
+    for (std::uint32_t n = 0; n < is_bound.size(); ++n) {
+      if (is_bound[n] && a - n % 8 * step < length && b - n / 8 * step < length)
+        expected.insert(expected.end(), n);
+    }
+    RC_ASSERT(rules.match({.body = filled(R"({"f1":"#",)", a) + filled(R"("f8":"#"})", b)}) ==
+              expected);
+    if (step == length) RC_ASSERT(rules.work() < 400U);
   }
 }
 

@@ -113,6 +113,78 @@ TEST(Rule, AConditionOnAnArrayIsTrueIfAnyElementMeetsIt) {
   }
 }
 
+void expect_all(const char* result, std::string_view body,
+                std::initializer_list<const char*> rules) {
+  for (const char* rule : rules) EXPECT_EQ(truth(rule, body), result) << rule;
+}
+
+TEST(Rule, AnyTestsOneElement) {
+  const char* body = R"({"none": [], "least": 2, "items": [7, {"sku": "x", "n": 1, "tags": []},
+      {"sku": "y", "n": 2, "tags": ["a"], "parts": [{"id": 1}, {"id": 2, "ok": true}]}]})";
+  expect_all(
+      "true", body,
+      {"ANY(body.items AS i, i.sku = 'y' AND i.n >= body.least)", "ANY(body.items AS i, i = 7)",
+       "ANY(body.items AS i, 'a' IN i.tags AND i.n * i.n = 4)",
+       "ANY(body.items[*] AS i, i.sku = 'x' AND LENGTH(i.tags) = 0)",
+       "ANY(body.items AS i, ANY(i.parts AS p, p.id = i.n AND p.ok))",
+       "ANY(body.items[*].parts AS p, p.id = 2 AND p.ok)",
+       "ANY(body.items AS i, ANY(body.items AS j, i.n < 2 AND j.n >= 2))",
+       "ANY(body.items AS i, i.n < 2) AND ANY(body.items AS i, i.n >= 2)",
+       "any IS NULL AND exists IS NULL AND abs IS NULL AND distinct IS NULL AND from IS NULL"});
+  expect_all(
+      "false", body,
+      {"ANY(body.items AS i, EXISTS(i.n) AND i.sku = 'x' AND i.n > 1)", "ANY(body.none AS i, TRUE)",
+       "ANY(body.items AS i, EXISTS(i.n) AND i.sku = 'x' AND 'a' IN i.tags)"});
+  expect_all("unknown", body,
+             {"ANY(body.missing AS i, i.n IS NULL)", "ANY(body.least AS i, TRUE)",
+              "ANY(tags AS t, TRUE)"});
+}
+
+TEST(Rule, NullDiffersFromMissing) {
+  expect_all(
+      "true", R"({"a": null, "b": 1, "c": [null]})",
+      {"EXISTS(body.a) AND body.a IS NULL", "NOT EXISTS(body.z)", "EXISTS(body.z) = FALSE",
+       "EXISTS(body.c[*])", "body.a IS DISTINCT FROM body.b", "body.a IS NOT DISTINCT FROM body.z",
+       "body.b IS DISTINCT FROM '1'", "body.b IS NOT DISTINCT FROM 1.0"});
+}
+
+TEST(Rule, TextsTimesAndAddresses) {
+  expect_all("true", "",
+             {"SUBSTRING('äöü€', 2, 2) = 'öü'", "SUBSTRING('abc' FROM 0 FOR 2) = 'a'",
+              "SUBSTRING('abc', 9) = ''", "SUBSTRING('abc', 1, -1) IS NULL", "ABS(-1.5) = 1.5",
+              "ABS(-9223372036854775808) = 9223372036854775808",
+              "CAST('1970-01-01T01:00:01.5+01:00' AS TIMESTAMP) = 1.5",
+              "CAST('2024-02-29 23:30:00-00:30' AS TIMESTAMP) = '2024-03-01t00:00:00z'",
+              "CAST('2023-02-29T00:00:00Z' AS TIMESTAMP) IS NULL",
+              "CAST('2023-02-01T00:00:00' AS TIMESTAMP) IS NULL",
+              "IN_CIDR('10.127.255.255', '10.0.0.1/9')", "NOT IN_CIDR('10.128.0.0', '10.0.0.0/9')",
+              "IN_CIDR('::ffff:10.0.0.1', '10.0.0.1')", "IN_CIDR('FF02::1', 'ff00::/8')",
+              "NOT IN_CIDR('10.0.0.1', '::/0')", "IN_CIDR('10.0.0', '0.0.0.0/0') IS NULL",
+              "REGEXP_LIKE('an Order 17', '(?i)order \\d+$')"});
+  EXPECT_EQ(truth(R"(REGEXP_LIKE(body, '\pL+@x'))", std::string(200000, 'a') + "@x"), "true");
+  EXPECT_EQ(truth(R"(REGEXP_LIKE(body, '^\pL{2,20}$'))", "Zoë"), "true");
+  EXPECT_EQ(truth("body[0] IS DISTINCT FROM body[1]", "[[1], [2]]"), "true");
+  EXPECT_EQ(truth("body[0] = 1e23 AND body[1] = 1e23 AND body[2] < -1e23",
+                  "[100000000000000000000000, 1e23, -100000000000000000000001]"),
+            "true");
+  EXPECT_EQ(truth("REGEXP_LIKE(body, '^(a+)+$')", std::string(100000, 'a') + "b"), "false");
+  for (const char* rule :
+       {"IN_CIDR(a, '10.0.0.0/33')", "REGEXP_LIKE(a, '(a)\\1')", "REGEXP_LIKE(a, '\\pL{1000}')",
+        "CAST(a AS TIMESTAMP) > '2026'", "UNPACK(body, -1, 'b') = 1", "UNPACK(body, 0, '2i') = 1",
+        "UNPACK(body, 0, 'i')", "ANY(size AS i, i)", "ANY(a, TRUE)", "EXISTS(1)"})
+    EXPECT_TRUE(error_of(rule).starts_with("column ")) << rule;
+}
+
+TEST(Rule, LargeIntegersAreExact) {
+  expect_all(
+      "true", "[18446744073709551001, -9223372036854775809, 894901234567890123456789 ]",
+      {"body[0] = 18446744073709551001", "body[0] <> 18446744073709551002",
+       "body[0] < 18446744073709551002", "body[0] % 10 = 1",
+       "body[0] + 1 = CAST('18446744073709551002' AS NUMBER)", "body[1] < -9223372036854775808",
+       "body[2] NOT IN (894901234567890123456788, 894901234567890123456790)",
+       "body[2] = 894901234567890123456789"});
+}
+
 TEST(Rule, AnErrorNamesTheRightOperator) {
   EXPECT_EQ(error_of("a = 1 && b"), "column 7: expected the operator AND, found &&");
   EXPECT_EQ(error_of("a||b"), "column 2: expected the operator OR, found ||");
@@ -121,8 +193,7 @@ TEST(Rule, AnErrorNamesTheRightOperator) {
   EXPECT_EQ(error_of("a = '==' AND \"&&\""), "");
   EXPECT_EQ(error_of("a[*] = b[*]"),
             "column 8: expected at most one array in a comparison, found b");
-  EXPECT_EQ(error_of("TRIM(a) = 'x'"),
-            "column 1: expected one of the functions LOWER, UPPER, LENGTH and CAST, found TRIM");
+  EXPECT_TRUE(error_of("TRIM(a) = 'x'").starts_with("column 1: expected a function (ABS ANY "));
   for (const char* rule : {"LOWER(a)", "LOWER(1) = 'a'", "LOWER(a) + 1 = 2", "LENGTH() = 1",
                            "CAST(a AS TEXT) = 1", "CAST(a) = 1", "a IN 'x'", "a IN size", "a IN",
                            "a IN NULL", "a[*] IN b", "a[", "routing_key[0]", "LENGTH(a, b) = 1"}) {

@@ -110,14 +110,13 @@ TEST(DefinitionWarnings, AHeadersBindingMayCompareAnyHeader) {
                                     "{x-match: any, a: 1}"),
                   {});
   expect_warnings(file_with_binding("headers", "{match: any, x-rule: a > 1, x-own: 2}"),
-                  {"did you mean x-match?", "rules need an exchange of type x-router",
-                   "set x-match to all-with-x"});
+                  {"did you mean x-match?", "set x-match to all-with-x"});
 }
 
 TEST(DefinitionWarnings, OtherExchangeTypesIgnoreBindingArguments) {
-  expect_warnings(file_with_binding("topic", "{x-rule: a > 1, x-match: all, region: eu}"),
-                  {"f:3:60: bindings[0].arguments.x-rule: has no effect on an exchange of type "
-                   "topic; x-rule needs an exchange of type x-router",
+  expect_warnings(file_with_binding("topic", "{x-rile: a > 1, x-match: all, region: eu}"),
+                  {"f:3:60: bindings[0].arguments.x-rile: has no effect on an exchange of type "
+                   "topic; did you mean x-rule?",
                    "x-match needs an exchange of type headers", "to filter messages"});
   expect_warnings(
       "queues: [q]\nbindings:\n- {source: amq.match, destination: q, arguments: {x-match: any}}\n"

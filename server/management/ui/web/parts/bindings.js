@@ -64,14 +64,15 @@ function typedRule(field) {
 }
 
 /**
- * Other exchanges ignore a rule, and the binding would get messages that its author meant to filter out.
+ * With a rule that is ignored, the binding would get messages that its author meant to filter out.
  * @param {Field<Table>} field
  * @param {Exchange} source
  */
-function refuseRule(field, { name, type }) {
+function refuseRule(field, { name, type, arguments: settings }) {
+  const takesRules = /^(direct|fanout|topic|headers)$/.test(String(settings['x-delayed-type'] ?? type));
   // A headers exchange compares the arguments that do not begin with x-.
   const ignored = type === 'headers' ? /^x-rules?$/i : /^(x[-_]?)?rules?$/i;
-  const key = Object.keys(field.value).find((it) => ignored.test(it));
+  const key = Object.keys(field.value).find((it) => ignored.test(it) && !(takesRules && it === 'x-rule'));
   if (key) throw new FieldError(field, t('binding.ignores_rule', { name, type, key }));
 }
 

@@ -126,7 +126,8 @@ export const SETTING_GROUPS = [
   [
     'group.router',
     [
-      ['x-conflict', 'setting.conflict', oneOf('all', 'first', 'last', 'reject'), ROUTERS, { key: 'x-conflict' }],
+      ['x-conflict', 'setting.conflict', oneOf('all', 'first', 'last', 'latest', 'share', 'reject'), ROUTERS,
+        { key: 'x-conflict' }],
       ['x-control-queue', 'setting.control_queue', nameOf('queue'), ROUTERS, { key: 'x-control-queue' }],
       ['x-announce-exchange', 'setting.announce', nameOf('exchange'), ROUTERS, { key: 'x-announce-exchange' }],
       ['x-max-examined-body', 'setting.examined_body', size, ROUTERS, { key: 'x-max-examined-body' }],

@@ -66,7 +66,8 @@ function draftFields({ vhost, start = {} }, report) {
     { value: start.destination, required: true },
   );
   const priority = withKey('x-priority', numberField('rule.priority', start.priority ?? 0, -(2 ** 31)));
-  priority.node.append(aside(t(report.conflict === 'first' ? 'rule.priority_used' : 'rule.priority_unused')));
+  const usesPriority = ['first', 'share'].includes(report.conflict);
+  priority.node.append(aside(t(usesPriority ? 'rule.priority_used' : 'rule.priority_unused')));
   const byKey = () => mode.value === 'key';
   const showMode = () => {
     rule.node.hidden = rule.input.disabled = byKey();

@@ -110,7 +110,7 @@ export function ruleList(router, report) {
     pagedList({
       path: () => path,
       columns,
-      order: report.conflict === 'first' ? '-priority' : '',
+      order: ['first', 'share'].includes(report.conflict) ? '-priority' : '',
       empty: 'router.no_rules',
       controls: router.may_read && addButton('rule.add', () => openRuleEditor(plan)),
     }),

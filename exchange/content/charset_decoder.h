@@ -1,0 +1,25 @@
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "config/rule/work_budget.h"
+
+namespace leveret::exchange {
+
+// Converts texts to UTF-8, with the charsets of iconv. The class is not thread-safe.
+class CharsetDecoder {
+ public:
+  // Replaces *out. Without a charset, it reads UTF-16 that has a byte order mark. Returns false for
+  // an unknown charset, for invalid text, and if the budget is exceeded.
+  bool decode(std::string_view text, std::string_view charset, config::rule::WorkBudget& budget,
+              std::string* out);
+
+ private:
+  // Opening a converter may load a library, so they are kept. Null: the charset is unknown.
+  std::map<std::string, std::shared_ptr<void>, std::less<>> converters_;
+};
+
+}  // namespace leveret::exchange
