@@ -17,6 +17,12 @@ namespace leveret::queue {
 // kDuplicate: the queue has a message with its deduplication value, so it does not take another.
 enum class PublishResult : std::uint8_t { kAccepted, kRejected, kDuplicate };
 
+// Room in a queue with a length limit.
+struct Reservation {
+  std::uint64_t count = 0;
+  std::uint64_t body_bytes = 0;
+};
+
 // How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
 enum class ReturnKind : std::uint8_t {
   kFailed,       // basic.reject, or a closed channel or connection

@@ -47,6 +47,8 @@ bool MessageQueue::would_overflow(std::uint64_t count, std::uint64_t body_bytes)
   const auto exceeds = [](std::optional<std::int64_t> max, std::uint64_t value) {
     return max && value > static_cast<std::uint64_t>(*max);
   };
+  count += reserved_.count;
+  body_bytes += reserved_.body_bytes;
   // What only the store holds back is as good as delivered.
   const std::uint64_t delivered = held_back_ ? consumers_.would_take(ready_.size()) : 0;
   if (exceeds(settings_.max_length, ready_.size() - delivered + dead_.size() + count)) return true;
@@ -57,21 +59,17 @@ bool MessageQueue::would_overflow(std::uint64_t count, std::uint64_t body_bytes)
 }
 
 PublishResult MessageQueue::publish(const MessageRef& message, MonotonicMs now, bool unwritten,
-                                    Effects* effects, bool past_limits) {
+                                    Effects* effects, Admission admission) {
   Entry entry;
   entry.message = message;
   entry.published_at = now;
-  // In RabbitMQ its consumers would have had by now what waits for the end of the turn.
-  if (!ready_.empty() && !held_back_ && (settings_.max_length || settings_.max_length_bytes) &&
-      paged_.count() == 0 && consumers_.any_ready() && !selection_) {
-    expire(now, effects);
-    held_back_ = !ready_.empty();
-  }
-  if (keeps_too_much()) return PublishResult::kRejected;
+  anticipate_deliveries(now, effects);
+  if (keeps_too_much() && admission != Admission::kReserved) return PublishResult::kRejected;
   // RabbitMQ looks at the limit before it looks for a consumer when publishes are refused, and
   // after when the head is dropped.
-  if (settings_.overflow != config::Overflow::kDropHead && !(past_limits && refuses_for_good()) &&
-      would_overflow(*message) && !(expendable_ && make_room_for(entry, effects))) {
+  if (settings_.overflow != config::Overflow::kDropHead && admission != Admission::kReserved &&
+      !(admission == Admission::kPastLimits && refuses_for_good()) && would_overflow(*message) &&
+      !(expendable_ && make_room_for(entry, effects))) {
     if (settings_.overflow == config::Overflow::kRejectPublishDlx) {
       // The message has never entered, and its publisher gets a nack.
       forget(entry, DeadLetterReason::kMaxLength, effects);

@@ -62,8 +62,25 @@ class MessageQueue {
   // `past_limits`: a dead letter that would_refuse() has been asked about, a moment ago.
   PublishResult publish_unwritten(const MessageRef& message, MonotonicMs now, Effects* effects,
                                   bool past_limits = false) {
-    return publish(message, now, true, effects, past_limits);
+    return publish(message, now, true, effects,
+                   past_limits ? Admission::kPastLimits : Admission::kUsual);
   }
+
+  // Several messages that enter together or not at all: message_queue_commit.cc.
+  // If this is false, the queue accepts any number of messages.
+  bool limits_admission() const { return may_refuse() || keeps_too_much(); }
+  // Returns nothing if publish() would refuse one of them. Otherwise the room is kept from other
+  // messages until cancel_reservation().
+  std::optional<Reservation> reserve(std::span<const Message* const> messages, MonotonicMs now,
+                                     Effects* effects);
+  void cancel_reservation(const Reservation& reservation);
+  // As publish_unwritten(), but the result is never kRejected.
+  PublishResult publish_reserved(const MessageRef& message, MonotonicMs now, Effects* effects) {
+    return publish(message, now, true, effects, Admission::kReserved);
+  }
+  // Whether the message is unacked, and the store has it.
+  bool stores_unacked(MessageSeq seq) const;
+
   // The cookie of the consumer that publish() would deliver a message to so that nothing stays of
   // it here, because that consumer does not acknowledge; null: there is none. Whoever delivers to
   // it says so with relayed(), and need not make a message.
@@ -348,8 +365,19 @@ class MessageQueue {
     ConsumerId consumer;  // 0: basic.get
   };
 
+  enum class Admission : std::uint8_t { kUsual, kPastLimits, kReserved };
+
   PublishResult publish(const MessageRef& message, MonotonicMs now, bool unwritten,
-                        Effects* effects, bool past_limits = false);
+                        Effects* effects, Admission admission = Admission::kUsual);
+  // In RabbitMQ, the consumers would already have what waits here for the end of the loop
+  // iteration.
+  void anticipate_deliveries(MonotonicMs now, Effects* effects) {
+    if (!ready_.empty() && !held_back_ && (settings_.max_length || settings_.max_length_bytes) &&
+        paged_.count() == 0 && consumers_.any_ready() && !selection_) {
+      expire(now, effects);
+      held_back_ = !ready_.empty();
+    }
+  }
   bool refuses_for_good() const {
     return settings_.overflow == config::Overflow::kRejectPublish ||
            (settings_.overflow == config::Overflow::kRejectPublishDlx &&
@@ -484,6 +512,7 @@ class MessageQueue {
   std::uint64_t unpageable_bytes_ = 0;
   std::uint64_t waiting_count_ = 0;
   std::uint64_t waiting_bytes_ = 0;
+  Reservation reserved_;
   ConsumerSet consumers_;
   KeptDeadLetters dead_;
   Deadlines deadlines_;

@@ -32,6 +32,8 @@ struct RestoredQueue {
   // By seq. `page`: counts from 1, a resident one. One that is neither in a page nor in a journal
   // file is appended again.
   std::vector<Entry> entries;
+  // Seqs that were appended again after their ack. The file with the ack may be deleted first.
+  std::vector<std::uint64_t> acks_to_repeat = {};
 };
 
 // A message of a page that was read back.

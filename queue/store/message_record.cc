@@ -21,6 +21,9 @@ constexpr std::uint32_t kPersistentFlag = 1;
 constexpr std::uint32_t kRewrittenFlag = 2;
 constexpr std::uint32_t kTransientFlag = 4;
 constexpr std::uint32_t kSharedFlag = 8;
+constexpr std::uint32_t kChainFlag = 16;
+constexpr std::uint32_t kChainFirstFlag = 32;
+constexpr std::uint32_t kChainLastFlag = 64;
 
 }  // namespace
 
@@ -43,6 +46,10 @@ void append_message_record_start(const MessageRecordInfo& info, const Message& m
   std::uint32_t flags = message.persistent() ? kPersistentFlag : 0;
   if (info.rewritten) flags |= kRewrittenFlag;
   if (info.transient) flags |= kTransientFlag;
+  if (info.chain) {
+    flags |= kChainFlag | (info.chain->is_first ? kChainFirstFlag : 0) |
+             (info.chain->is_last ? kChainLastFlag : 0);
+  }
   put_u32(at + 28, flags | std::uint32_t{message.priority()} << 8);
   at += kFixedBytes;
   for (const MessageTarget& target : targets) {
@@ -84,6 +91,9 @@ bool parse_message_record(std::string_view payload, MessageRecord* record) {
   record->persistent = (flags & kPersistentFlag) != 0;
   record->info.rewritten = (flags & kRewrittenFlag) != 0;
   record->info.transient = (flags & kTransientFlag) != 0;
+  record->info.chain.reset();
+  if ((flags & kChainFlag) != 0)
+    record->info.chain = {(flags & kChainFirstFlag) != 0, (flags & kChainLastFlag) != 0};
   record->priority = static_cast<std::uint8_t>(flags >> 8);
   at += kFixedBytes;
   record->targets.clear();

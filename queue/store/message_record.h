@@ -34,6 +34,12 @@ struct MessageTarget {
 // The size of a page's record that has the image itself.
 std::uint32_t page_record_bytes(const Message& message);
 
+// The position of a record among the consecutive records of one commit. The last has the acks.
+struct ChainLink {
+  bool is_first = true;
+  bool is_last = true;
+};
+
 struct MessageRecordInfo {
   std::int64_t published_wall_ms = 0;
   // It stands elsewhere in the store already and is written once more; this one counts.
@@ -42,6 +48,8 @@ struct MessageRecordInfo {
   bool transient = false;
   // In a page: the record has this instead of the image, or instead of the body.
   std::optional<BodyRecord> shared = std::nullopt;
+  // In the journal: the record counts only together with the others of its commit.
+  std::optional<ChainLink> chain = std::nullopt;
 };
 
 // Everything before the message's image. With `info.shared`, that is the complete payload.

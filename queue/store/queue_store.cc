@@ -207,6 +207,22 @@ void QueueStore::write_held(const MessageRef& message, const std::vector<Message
   batch_.add_message(info, message, targets, {place});
 }
 
+void QueueStore::write_commit(const std::vector<HeldMessage>& messages,
+                              const std::vector<QueueSeq>& acks) {
+  if (messages.empty()) {
+    // The settlements of one write are one record.
+    for (const QueueSeq& ack : acks) settle_elsewhere(ack.queue, MessageSeq(ack.seq));
+    return;
+  }
+  const std::vector<QueueSeq> none;
+  MessageRecordInfo info;
+  info.published_wall_ms = parts_.clock->now_ms() + wall_minus_monotonic_;
+  for (const HeldMessage& held : messages) {
+    info.chain = {&held == &messages.front(), &held == &messages.back()};
+    batch_.add_message(info, held.message, held.targets, info.chain->is_last ? acks : none);
+  }
+}
+
 void QueueStore::release(const std::vector<MessageTarget>& targets) {
   for (const MessageTarget& target : targets) {
     const QueueSeq& place = target.place;

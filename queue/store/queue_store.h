@@ -46,6 +46,9 @@ class QueueStore {
   using Key = QueueKey;
   Key attach(StoreId id, StoredQueue& queue) { return queues_.attach(id, queue); }
   void count_restored(const RestoredQueue& restored);
+  void repeat_acks(Key key, const RestoredQueue& restored) {
+    for (const std::uint64_t seq : restored.acks_to_repeat) add_settle(key, seq, 1);
+  }
   // Its messages are settled already.
   void detach(Key key) { queues_.detach(key); }
 
@@ -92,6 +95,20 @@ class QueueStore {
   // A dead letter: settles what died, too. That must not be waiting for release().
   void write_held(const MessageRef& message, const std::vector<MessageTarget>& targets, Key source,
                   const Effect& dead);
+  // As write_held() for several messages, together with acks for the queues of any loop. A crash
+  // leaves all of it or nothing. Those queues must settle the messages later, and the journal must
+  // be pinned until then.
+  struct HeldMessage {
+    MessageRef message;
+    std::vector<MessageTarget> targets;
+  };
+  void write_commit(const std::vector<HeldMessage>& messages, const std::vector<QueueSeq>& acks);
+  // Keeps the current journal file and the later ones, until unpin_journal() gets the result.
+  std::uint32_t pin_journal() {
+    queues_.need(journal_file_);
+    return journal_file_;
+  }
+  void unpin_journal(std::uint32_t file) { queues_.unneed(file); }
   void release(const std::vector<MessageTarget>& targets);
   // The place waits for release().
   bool is_held(const QueueSeq& place) const { return held_.holds(place); }

@@ -9,10 +9,12 @@
 
 #include "queue/selection/retry_waits.h"
 #include "queue/store/alive_messages.h"
+#include "queue/store/commit_chains.h"
 #include "queue/store/interleaved_pages.h"
 #include "queue/store/page_checks.h"
 #include "queue/store/record_batch.h"
 #include "queue/store/recovery_sync.h"
+#include "queue/store/replayed_queue.h"
 #include "queue/store/salvage.h"
 #include "queue/store/settled_ahead.h"
 #include "queue/store/unfinished.h"
@@ -20,21 +22,8 @@
 namespace leveret::queue::store {
 namespace {
 
-// From here on a run of settlements is looked up the other way round.
-constexpr std::uint64_t kLongRun = 4096;
 // How often progress is told: a few milliseconds' work.
 constexpr std::uint64_t kReportBytes = 4u << 20;
-
-struct ReplayedQueue {
-  AlivePlaces alive;
-  std::uint64_t last_seq = 0;
-  std::uint64_t delivered_up_to = 0;
-  std::vector<Page> pages;                 // by first seq
-  std::vector<std::uint64_t> last_so_far;  // the greatest seq of pages up to each
-  std::vector<bool> in_journal;            // for each page: the journal has copies of its messages
-  // By seq: ReturnNote::retry_after_ms, if that is newer than the record of the message.
-  boost::unordered_flat_map<std::uint64_t, std::optional<std::int64_t>> retries;
-};
 
 class Recovery {
  public:
@@ -68,8 +57,6 @@ class Recovery {
   void sort_pages(ReplayedQueue* queue);
   DiskFailure clean_up(const std::vector<FileName>& files);
   void note(const Damage& damage) { result_.damages.push_back(damage); }
-  static void take_from_page(Page* page, std::uint64_t seq);
-  Page* page_with(ReplayedQueue& queue, std::uint64_t seq);
   void report_progress(std::uint64_t bytes);
 
   Disk& disk_;
@@ -95,7 +82,9 @@ class Recovery {
     JournalPlace hole;
   };
   std::vector<Orphan> orphans_;
+  CommitChains chains_;
   SettledAhead ahead_;
+  std::vector<QueueSeq> rewritten_after_ack_;
   MessageRecord message_;
   std::vector<SettleRun> settles_;
   std::uint64_t bytes_total_ = 0;
@@ -169,50 +158,9 @@ void Recovery::load(const std::vector<FileName>& files) {
   }
 }
 
-Page* Recovery::page_with(ReplayedQueue& queue, std::uint64_t seq) {
-  // Nearly always the last page that begins before it; pages of other priorities may begin later.
-  const auto at =
-      std::upper_bound(queue.pages.begin(), queue.pages.end(), seq,
-                       [](std::uint64_t s, const Page& page) { return s < page.alive.first(); });
-  for (auto i = at - queue.pages.begin(); i-- > 0;) {
-    const auto index = static_cast<std::size_t>(i);
-    if (queue.last_so_far[index] < seq) return nullptr;
-    if (queue.pages[index].alive.contains(seq)) return &queue.pages[index];
-  }
-  return nullptr;
-}
-
-void Recovery::take_from_page(Page* page, std::uint64_t seq) {
-  page->alive.erase(seq);
-  // How large it was is known when the page is read.
-  page->forget_bytes();
-  --page->count;
-}
-
 void Recovery::settle(StoreId id, std::uint64_t first, std::uint64_t count) {
-  const auto found = queues_.find(id);
-  if (found == queues_.end()) return;
-  ReplayedQueue& queue = found->second;
-  // No queue has given out greater ones.
-  const std::uint64_t end = std::min(first + count, std::max(first, queue.last_seq + 1));
-  if (end - first > kLongRun) {
-    boost::unordered::erase_if(
-        queue.alive, [&](const auto& entry) { return entry.first >= first && entry.first < end; });
-    for (Page& page : queue.pages) {
-      const SeqSet before = page.alive;
-      before.for_each_run([&](std::uint64_t begin, std::uint64_t length) {
-        for (std::uint64_t seq = std::max(begin, first); seq < std::min(begin + length, end);
-             ++seq) {
-          take_from_page(&page, seq);
-        }
-      });
-    }
-    return;
-  }
-  for (std::uint64_t seq = first; seq < end; ++seq) {
-    if (queue.alive.erase(seq) > 0 || queue.pages.empty()) continue;
-    if (Page* page = page_with(queue, seq)) take_from_page(page, seq);
-  }
+  if (const auto found = queues_.find(id); found != queues_.end())
+    settle_replayed(found->second, first, count);
 }
 
 void Recovery::apply_message(const RecordReader::Record& record, std::uint32_t file) {
@@ -226,7 +174,14 @@ void Recovery::apply_message(const RecordReader::Record& record, std::uint32_t f
     const std::uint64_t seq = target.place.seq;
     queue.last_seq = std::max(queue.last_seq, seq);
     // Its loop had not heard yet that it is gone.
-    if (message_.info.rewritten && ahead_.contains(target.place)) continue;
+    if (ahead_.contains(target.place)) {
+      if (message_.info.rewritten) {
+        rewritten_after_ack_.push_back(target.place);
+        continue;
+      }
+      // A power cut took the first message with this seq, but not its ack.
+      ahead_.forget({target.place, 1});
+    }
     if (target.delivered) queue.delivered_up_to = std::max(queue.delivered_up_to, seq);
     if (Page* page = queue.pages.empty() ? nullptr : page_with(queue, seq)) {
       if (!message_.info.rewritten) {
@@ -241,9 +196,13 @@ void Recovery::apply_message(const RecordReader::Record& record, std::uint32_t f
     queue.alive[seq] = {file, target.delivery_count, record.offset};
     if (message_.info.rewritten) queue.retries.erase(seq);
   }
+  const bool is_commit = message_.info.chain.has_value();
+  if (is_commit &&
+      !chains_.add(message_, {file, record.offset}, record_bytes(record.payload.size())))
+    return;
   for (const QueueSeq& settled : message_.settles) {
     settle(settled.queue, settled.seq, 1);
-    ahead_.forget({settled, 1});
+    is_commit ? ahead_.add({settled, 1}) : ahead_.forget({settled, 1});
   }
 }
 
@@ -402,6 +361,10 @@ void Recovery::judge() {
 }
 
 void Recovery::drop_orphans() {
+  // A commit is one write, so a sync has covered all of its records or none.
+  for (const auto& [place, record, bytes] : chains_.fragments())
+    orphans_.push_back({place, record, bytes, record});
+  std::map<std::uint32_t, std::map<std::uint64_t, std::uint64_t>> dropped;  // file, offset, bytes
   for (const Orphan& orphan : orphans_) {
     if (!notes_.may_be_unfinished(orphan.hole)) continue;
     const auto queue = queues_.find(orphan.place.queue);
@@ -412,12 +375,14 @@ void Recovery::drop_orphans() {
       continue;
     }
     queue->second.alive.erase(at);
-    if (!options_.clean_up) continue;
-    // It must have gone before the hole that tells on it is closed.
-    for (const ReplayedFile& file : replayed_) {
-      if (file.name.number != orphan.stands.file) continue;
-      unfinished_.fill(file.name, orphan.stands.offset, orphan.bytes, true);
-    }
+    dropped[orphan.stands.file][orphan.stands.offset] = orphan.bytes;
+  }
+  if (!options_.clean_up) return;
+  // They must have gone before the hole that tells on them is closed.
+  for (const ReplayedFile& file : replayed_) {
+    const auto& records = dropped[file.name.number];
+    for (const auto& [offset, bytes] : records)
+      unfinished_.fill(file.name, offset, bytes, /*sync=*/offset == records.rbegin()->first);
   }
 }
 
@@ -488,6 +453,9 @@ void Recovery::build() {
     restored.delivered_up_to = queue.delivered_up_to;
     sort_pages(&queue);
     restored.pages = std::move(queue.pages);
+  }
+  for (const QueueSeq& place : rewritten_after_ack_) {
+    if (ahead_.contains(place)) result_.queues[place.queue].acks_to_repeat.push_back(place.seq);
   }
   read_alive();
   restore_retry_times();
