@@ -141,7 +141,24 @@ bool ContentMatcher::prefers(const Recipient& one, const Recipient& other) const
   return one.ranks().beats(other.ranks(), wanted_);
 }
 
+// x-conflict chooses among the recipients of each key, because every key must get the message.
+void ContentMatcher::match_each_key(const RouteRequest& request, MatchContext& context) const {
+  RouteRequest alone = request;
+  alone.extra_keys = {};
+  match(alone, context);
+  context.keys_only = true;
+  for (const std::string_view key : request.extra_keys) {
+    if (key == request.routing_key) continue;
+    alone.routing_key = key;
+    Search(*this, context, wanted_).run(alone);
+    if (shares_ && !context.recipients.empty()) take_turn(request.probe, &context.recipients);
+    for (const Recipient* recipient : context.recipients) context.found.add(recipient->destination);
+  }
+}
+
 void ContentMatcher::match(const RouteRequest& request, MatchContext& context) const {
+  if (request.require_all && !request.extra_keys.empty() && (shares_ || wanted_ != Wanted::kAll))
+    return match_each_key(request, context);
   Search(*this, context, wanted_).run(request);
   if (shares_ && !context.recipients.empty()) take_turn(request.probe, &context.recipients);
   for (const Recipient* recipient : context.recipients) context.found.add(recipient->destination);

@@ -58,6 +58,8 @@ class ContentMatcher final : public Matcher {
  private:
   class Search;
 
+  void match_each_key(const RouteRequest& request, MatchContext& context) const;
+
   // Keeps the recipient with the highest priority that has waited longest for a message.
   static void take_turn(bool is_probe, std::vector<const Recipient*>* all);
 

@@ -17,21 +17,6 @@
 namespace leveret::server {
 namespace {
 
-// Sends `settled` when the settlements that were passed to the loop `queue_loop` so far are
-// durable.
-void confirm_settlements(Loop& loop, std::uint16_t queue_loop, const PublishedMail& settled) {
-  const auto tell = [settled](Loop& home) {
-    queues_of(home).dead_letters().when_moved([&home, settled] {
-      if (!store_of(home).waits()) return journal_of(home).send_when_durable(settled);
-      // Some settlements reach the store only when a dead letter is durable, which was waited for
-      // before this.
-      store_of(home).when_durable(
-          [&home, settled](bool) { journal_of(home).send_when_durable(settled); });
-    });
-  };
-  loop.tell(queue_loop, Task(tell));
-}
-
 void report_first_consumer(Loop& home, const QueueHost& host) {
   const QueueIdentity& queue = host.identity();
   if (!queue.auto_delete || queue.durable || queue.store_id == 0 || host.counts().consumers != 1)
@@ -364,6 +349,8 @@ void ClientConsumers::settle_oldest(ConsumerKey key, Kind kind, Connection::Loop
 
 void ClientConsumers::return_all(Connection::LoopSet* loops, bool blameless) {
   rollback();
+  self_.reset();
+  undecided_commits_ = 0;
   Entries entries;
   unacked_.take_all(&entries);
   for (const Entry& entry : entries) {
@@ -372,24 +359,6 @@ void ClientConsumers::return_all(Connection::LoopSet* loops, bool blameless) {
   const Kind kind = blameless || connection_.is_interrupted() ? Kind::kRelease : Kind::kRequeue;
   // Stopping a shovel is not a failed delivery.
   settle(connection_.kind() == ConnectionKind::kShovel ? Kind::kUndeliver : kind, entries);
-}
-
-std::uint32_t ClientConsumers::commit(std::uint64_t seq) {
-  Connection::LoopSet loops;
-  for (Deferred& pending : std::exchange(deferred_, {})) {
-    for (const Entry& entry : pending.entries) loops.insert(entry.queue.loop);
-    settle(pending.kind, pending.entries);
-  }
-  for (const std::uint16_t index : loops)
-    confirm_settlements(connection_.loop(), index, {address(), seq, true, 0});
-  return static_cast<std::uint32_t>(loops.size());
-}
-
-void ClientConsumers::rollback() {
-  Entries entries;
-  for (const Deferred& pending : std::exchange(deferred_, {}))
-    entries.insert(entries.end(), pending.entries.begin(), pending.entries.end());
-  unacked_.put_back(std::move(entries));
 }
 
 // Timeouts.

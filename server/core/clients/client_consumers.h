@@ -14,6 +14,7 @@
 #include "server/core/clients/ack_timeouts.h"
 #include "server/core/clients/connection.h"
 #include "server/core/clients/delivery_settlement.h"
+#include "server/core/queues/atomic_commit.h"
 #include "server/core/queues/discards.h"
 
 namespace leveret::server {
@@ -150,16 +151,23 @@ class ClientConsumers {
   struct Deferred {
     Kind kind;
     Entries entries;
+    std::shared_ptr<const queue::Amendment> amendment = {};
+    std::uint64_t transaction = 0;  // for a protocol that has several at a time
   };
-  void defer(Kind kind, const Entries& entries) { deferred_.push_back({kind, entries}); }
+  void defer(Deferred settlement);
+  void defer(Kind kind, const Entries& entries) { defer({kind, entries}); }
   const std::vector<Deferred>& deferred() const { return deferred_; }
-  // Applies the deferred settlements. They are durable after the returned number of outcomes, which
-  // arrive like those of the publish `seq`.
-  std::uint32_t commit(std::uint64_t seq);
+  // Gives the deferred settlements to a commit. If that is refused, they are deferred again, or
+  // requeued if the channel has ended.
+  void move_deferred_to(Commit* work, std::uint64_t transaction = 0);
+  std::vector<Deferred> take_deferred(std::uint64_t transaction);
+  // Makes all deferred deliveries unacked again.
   void rollback();
 
  private:
-  bool holds_nothing() const { return unacked_.empty() && deferred_.empty(); }
+  bool holds_nothing() const {
+    return unacked_.empty() && deferred_.empty() && undecided_commits_ == 0;
+  }
   [[gnu::always_inline]] std::uint64_t keep(Entry delivery) {
     delivery.tag = next_tag();
     delivery.delivered_at = static_cast<std::uint32_t>(connection_.loop().now());
@@ -190,6 +198,10 @@ class ClientConsumers {
   std::uint64_t got_bytes_ = 0;  // the memory of the last message of get()
   UnackedDeliveries unacked_;
   std::vector<Deferred> deferred_;
+  // Running commits find the channel through this, until return_all(). Null before the first
+  // commit.
+  std::shared_ptr<ClientConsumers*> self_;
+  std::uint32_t undecided_commits_ = 0;
   std::unique_ptr<AckTimeouts> timeouts_;  // null until there is one
   TimerId timer_;                          // for check_timeouts()
 };

@@ -385,9 +385,12 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
   queue::MessageRef& message = publish.message;
   const std::vector<QueueId>* queues = publish.queues;
   routed.update_slip(&message);
-  routed.remember(message);
   if (publish.gather != nullptr) [[unlikely]]
     gathers_of(connection_.loop()).open(std::move(publish.gather), queues->size());
+  if (publish.commit != nullptr || (require_all_ && queues->size() > 1 && !waits_for_room_))
+      [[unlikely]]
+    return give_to_commit(publish, routed, seq);
+  routed.remember(message);
   if (publish.ledger != nullptr || waits_for_room_) [[unlikely]]
     return hand_out_rare(publish, !queues->empty() || publish.replied, seq);
   return hand_out(message, *queues, seq, publish.claims);
@@ -522,6 +525,10 @@ Published IncomingPublish::keep_unroutable(RoutedPublish& publish, const Routed&
       vhost, {DiscardReason::kUnroutable, describe_body_problem(routed.body_problem)}, *sent);
   const std::optional<QueueId> target = vhost.routes->tables().discarded_queue;
   if (!copy || !target) return published;
+  if (publish.commit != nullptr) {
+    publish.commit->publishes.push_back({copy, {*target}});
+    return published;
+  }
   // As in any queue, only the confirm of a persistent message waits for the disk.
   const Published kept = hand_out(copy, {*target}, copy->persistent() ? seq : 0);
   published.outcomes += kept.outcomes;

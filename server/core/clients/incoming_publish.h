@@ -16,6 +16,7 @@
 #include "server/core/clients/route_cache.h"
 #include "server/core/clients/socket_connection.h"
 #include "server/core/durability/turn_journal.h"
+#include "server/core/queues/atomic_commit.h"
 #include "server/core/queues/deduplicated_publish.h"
 #include "server/core/queues/ingress.h"
 #include "server/core/queues/publishing.h"
@@ -53,6 +54,7 @@ struct RoutedPublish {
   const QueueId* ledger = nullptr;
   GatherPtr gather = {};
   Claims claims = {};
+  Commit* commit = nullptr;  // It gets the message in place of the queues.
 };
 
 // What is known at once of a submitted message. It is confirmed if it is not refused, and all of
@@ -123,6 +125,10 @@ class IncomingPublish {
   // Also passes on the counts.
   void report(ChannelState* state);
 
+  // See commit_atomically(). The outcome arrives like that of the publish `seq`. Input waits for as
+  // long as a later message could overtake these.
+  Published commit(Commit work, std::uint64_t seq);
+
   // For a fast path, which repeats the last publish with another body.
 
   RouteVersions route_versions() const {
@@ -179,6 +185,9 @@ class IncomingPublish {
   // In place of hand_out(), for a message that has a ledger or waits for room.
   [[gnu::noinline]] Published hand_out_rare(const RoutedPublish& publish, bool is_routed,
                                             std::uint64_t seq);
+  // In place of give_to_queues(), for a message in a transaction or with x-require-all.
+  [[gnu::noinline]] Published give_to_commit(RoutedPublish& publish, const Routed& routed,
+                                             std::uint64_t seq);
   // The end of check() if changes_messages_ is set.
   [[gnu::noinline]] ErrorResult check_changed(std::string_view reply_address,
                                               queue::Message::Parts* parts);

@@ -17,21 +17,6 @@ bool none_left(Loop& loop, const std::vector<QueueId>& queues) {
   });
 }
 
-// Call it before a transaction's publishes, for each of its settlements. Otherwise a new message
-// could be dropped as a duplicate of one that the same transaction removes. Nothing is stored.
-void release_deduplication_values(Loop& loop, SettleMail::Kind kind,
-                                  const std::vector<UnackedDeliveries::Entry>& entries) {
-  if (kind != SettleMail::Kind::kAck && kind != SettleMail::Kind::kReject) return;
-  for (auto at = entries.begin(); at != entries.end();) {
-    const QueueId queue = at->queue;
-    std::vector<MessageSeq> seqs;
-    for (; at != entries.end() && at->queue == queue; ++at) seqs.push_back(at->seq);
-    tell_queue(loop, queue, [seqs = std::move(seqs)](QueueHost& host) {
-      for (const MessageSeq seq : seqs) host.core().release_value(seq);
-    });
-  }
-}
-
 }  // namespace
 
 ErrorResult PublishTransaction::charge(std::uint64_t bytes, std::size_t queues) {
@@ -148,34 +133,42 @@ bool PublishTransaction::pauses_for_deletion(const std::function<void()>& retry)
   return std::ranges::any_of(pending_, is_stranded) && incoming_.pause_for_deletion(retry);
 }
 
-Published PublishTransaction::commit(std::uint64_t seq, const ClientConsumers& settlements,
+bool PublishTransaction::is_last_unroutable() const {
+  const Pending& last = pending_.back();
+  return last.publish.mandatory && !last.publish.replied && last.queues.empty();
+}
+
+Published PublishTransaction::commit(std::uint64_t seq, ClientConsumers& settlements,
                                      const Callback<queue::MessageRef>& on_returned) {
-  Published all;
-  if (pending_.empty()) return all;
+  Commit work;
+  if (!move_to(&work, on_returned)) return {.refused = true};
+  settlements.move_deferred_to(&work);
+  return incoming_.commit(std::move(work), seq);
+}
+
+bool PublishTransaction::move_to(Commit* work, const Callback<queue::MessageRef>& on_returned) {
   Loop& loop = connection_.loop();
-  for (const auto& [kind, entries] : settlements.deferred())
-    release_deduplication_values(loop, kind, entries);
   std::vector<Pending> publishes = std::exchange(pending_, {});
+  discard();
   for (Pending& pending : publishes) {
     if (!pending.route_again) continue;
     pending.routed = pending.route_again(loop, *pending.publish.message, &pending.queues);
     pending.publish.claims = std::move(pending.routed.claims);
-    all.refused |= pending.routed.too_costly;
+    if (pending.routed.too_costly) return false;
+    pending.publish.mandatory &= incoming_.terms_.returns_duplicates || !pending.routed.duplicate;
   }
   find_queues_again(&publishes);
+  work->publishes.reserve(publishes.size());
   for (Pending& pending : publishes) {
     RoutedPublish& publish = pending.publish;
     if (none_left(loop, pending.queues)) pending.queues.clear();
     publish.queues = &pending.queues;
+    publish.commit = work;
     if (pending.replies_at_commit) publish.replied = incoming_.send_reply(publish.message);
-    const Submitted one = incoming_.enqueue(publish, pending.routed, seq);
+    const Submitted one = incoming_.enqueue(publish, pending.routed, /*seq=*/0);
     if (one.returned) on_returned(one.returned);
-    all.bytes_under_way += one.bytes_under_way;
-    all.outcomes += one.outcomes;
-    all.refused |= one.refused;
   }
-  discard();
-  return all;
+  return true;
 }
 
 void PublishTransaction::discard() {

@@ -36,12 +36,15 @@ class PublishTransaction {
 
   // Call it before commit(). See IncomingPublish::pauses_for_deletion().
   bool pauses_for_deletion(const std::function<void()>& retry);
-  // Enqueues all messages under the number `seq`. on_returned() gets the mandatory ones that have
-  // no route. The caller commits `settlements` afterwards. If bytes are under way to other loops,
-  // it must wait for the outcomes first. Otherwise a crash could keep an ack and lose these
-  // messages.
-  Published commit(std::uint64_t seq, const ClientConsumers& settlements,
+  // Commits the messages and the channel's deferred settlements under the number `seq`.
+  // on_returned() gets the mandatory messages that have no route.
+  Published commit(std::uint64_t seq, ClientConsumers& settlements,
                    const Callback<queue::MessageRef>& on_returned = {});
+  // The first half of commit(), for a transaction that spans channels. Returns false if the commit
+  // must be refused.
+  bool move_to(Commit* work, const Callback<queue::MessageRef>& on_returned = {});
+  // Whether the message that was added last is mandatory and has no route.
+  bool is_last_unroutable() const;
   void discard();
   std::size_t size() const { return pending_.size(); }
 

@@ -42,6 +42,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
   if (identity_.store_id != 0) {
     restored = journal_of(loop_).commit_point().store().take_restored(identity_.store_id);
     store_of(loop_).count_restored(*restored);
+    store_of(loop_).repeat_acks(store_key_, *restored);
   }
   if (restored && settings.type == config::QueueType::kStream) {
     stream_ = std::make_unique<StreamHost>(loop_, *this, settings, &*restored);
@@ -186,6 +187,13 @@ bool QueueHost::publish_unwritten(const queue::MessageRef& message, bool past_li
   loop_.assert_home();
   return enqueue(*message, [&](queue::Effects* effects) {
     return core_.publish_unwritten(message, loop_.now(), effects, past_limits);
+  });
+}
+
+void QueueHost::publish_reserved(const queue::MessageRef& message) {
+  loop_.assert_home();
+  enqueue(*message, [&](queue::Effects* effects) {
+    return core_.publish_reserved(message, loop_.now(), effects);
   });
 }
 

@@ -75,6 +75,8 @@ class QueueHost final : public queue::store::StoredQueue {
   bool publish(const queue::MessageRef& message);
   // As publish(), for a message whose journal record is written later; see OpenRecord::hold().
   bool publish_unwritten(const queue::MessageRef& message, bool past_limits = false);
+  // See MessageQueue::publish_reserved(). REQUIRES: this is no delay queue.
+  void publish_reserved(const queue::MessageRef& message);
   // As publish_unwritten(), for a waiting queue, or for a delay queue after hold_back().
   bool publish_held_unwritten(const queue::MessageRef& held);
   // Passes a publish directly to an idle no-ack consumer on this loop, which saves building a

@@ -136,8 +136,7 @@ class Channel {
   }
 
   // channel_transaction.cc
-  void commit_settlements();
-  void continue_commit();
+  void end_commit(bool accepted);
 
   void session_fail(protocol::AmqpError error);
 
@@ -162,8 +161,6 @@ class Channel {
   std::string reply_tag_;
   std::string reply_name_;
 
-  std::int64_t commit_outcomes_ = 0;  // negative if one has come before it was counted
-  bool commit_refused_ = false;
   std::vector<UnackedDeliveries::Entry> settle_scratch_;
 };
 

@@ -151,8 +151,7 @@ void StompSession::write_receipts() {
                         entry->id, {});
     }
     sender_.incoming().count_confirmed(entry->messages);
-    if (entry->id && !entry->silent)
-      begin_frame("RECEIPT").header("receipt-id", *entry->id).finish();
+    if (entry->id) begin_frame("RECEIPT").header("receipt-id", *entry->id).finish();
   }
 }
 

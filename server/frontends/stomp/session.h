@@ -26,7 +26,6 @@ namespace leveret::server::stomp {
 // A receipt also acknowledges all earlier frames, so receipts leave in order.
 struct Receipt {
   std::optional<std::string> id = {};  // the header `receipt`
-  bool silent = false;                 // only a refusal is reported, as without an id
   bool refused = false;
   std::uint32_t messages = 0;  // that it confirms
 };

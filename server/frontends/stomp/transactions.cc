@@ -103,6 +103,9 @@ Handled Transactions::on_commit(const wire::Frame& frame) {
     if (session_.is_paused()) return Handled::kRepeat;
     if (!route_next(*transaction)) return Handled::kDone;
   }
+  // If a queue refuses an earlier message, the received ones must not be acknowledged.
+  const bool settles = !transaction->settlements.empty() || !transaction->detached.empty();
+  if (settles && session_.waits_for_receipts(0)) return Handled::kRepeat;
   if (transaction->routed.pauses_for_deletion([] {})) return Handled::kRepeat;
   ClientConsumers& channel = session_.channel();
   for (const Settlement& settlement : std::exchange(transaction->settlements, {})) {
@@ -116,18 +119,14 @@ Handled Transactions::on_commit(const wire::Frame& frame) {
     if (channel.unacked().take(settlement.delivery.tag, &taken))
       channel.defer(settlement.kind, taken);
   }
-  if (const auto messages = static_cast<std::uint32_t>(transaction->routed.size()); messages > 0) {
-    const std::uint64_t number = session_.receipts().add(
-        {.id = session_.wanted_receipt(), .silent = true, .messages = messages});
-    const Published published = transaction->routed.commit(number, channel);
-    session_.settle_receipt(number, !published.refused, published.outcomes);
-  }
-  // If a queue refuses one of the new messages, the received ones must not be acknowledged.
-  if (!channel.deferred().empty() && session_.waits_for_receipts(0)) return Handled::kRepeat;
+  const std::uint64_t number =
+      session_.receipts().add({.id = session_.wanted_receipt(),
+                               .messages = static_cast<std::uint32_t>(transaction->routed.size())});
+  const Published published = transaction->routed.commit(number, channel);
+  session_.settle_receipt(number, !published.refused, published.outcomes);
   erase(frame);
-  if (channel.deferred().empty()) return session_.complete();
-  const std::uint64_t number = session_.receipts().add({.id = session_.wanted_receipt()});
-  session_.settle_receipt(number, true, channel.commit(number));
+  // A refusal defers the settlements again, and the next commit must not take them.
+  if (settles) session_.waits_for_receipts(0);
   return Handled::kDone;
 }
 
