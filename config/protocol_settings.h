@@ -26,8 +26,8 @@ struct Amqp10Settings {
   AnonymousLogin anonymous{.allowed = true};
   // Whether ANONYMOUS is only for programs on this host, whatever loopback_users says.
   bool anonymous_is_local = true;
-  std::uint16_t sessions_per_connection = 64;  // at least 1
-  std::uint32_t links_per_session = 256;       // at least 1
+  std::uint16_t sessions_per_connection = 2048;  // at least 1
+  std::uint32_t links_per_session = 4096;        // at least 1
 
   bool operator==(const Amqp10Settings&) const = default;
 };

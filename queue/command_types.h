@@ -27,7 +27,7 @@ struct Reservation {
 enum class ReturnKind : std::uint8_t {
   kFailed,       // basic.reject, or a closed channel or connection
   kReturned,     // basic.nack, basic.recover, or the outcome released
-  kUnprocessed,  // as kReturned, but no type of queue raises the delivery count
+  kUnprocessed,  // only prefetched, so it is neither counted nor delayed
 };
 
 // The result of a basic.get.

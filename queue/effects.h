@@ -63,13 +63,21 @@ struct Effect {
   // time.
   bool return_only = false;
   config::DiscardReason discarded = config::DiscardReason::kUnroutable;
-  std::uint16_t plain_returns = 0;  // kDeliver; see Entry
+  std::uint16_t plain_returns = 0;  // kDeliver, kDeadLetter; see Entry
   MonotonicMs published_at = 0;     // kDeliver, kAppend, kDeadLetter
   MessageSeq seq;
   ConsumerId consumer;
   void* cookie = nullptr;
   MessageRef message;
 };
+
+// For a kDeadLetter. A rejection is one more failure.
+inline std::uint32_t failed_deliveries_of(const Effect& dead) {
+  // The count of a kept letter may have been replaced by the reason of its death.
+  const bool is_known = dead.delivery_count < INT32_MAX / 2;
+  return (is_known ? dead.delivery_count - dead.plain_returns : 0) +
+         (dead.reason == DeadLetterReason::kRejected ? 1 : 0);
+}
 
 // Reused by its owner, so that filling it allocates nothing once warm.
 using Effects = std::vector<Effect>;

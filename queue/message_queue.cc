@@ -241,6 +241,7 @@ void MessageQueue::forget(const Entry& entry, std::optional<DeadLetterReason> re
     effect.journal_file = paged_.needed_journal_file(entry);
     if (dead_letter) {
       effect.reason = *reason;
+      effect.plain_returns = entry.plain_returns;
       effect.delivery_count = entry.delivery_count;
       effect.published_at = entry.published_at;
       effect.message = entry.message;

@@ -109,7 +109,7 @@ std::optional<MonotonicMs> MessageQueue::schedule_retry(Entry& entry, ReturnKind
     write_chosen_retry_time(entry, due);
     return due;
   }
-  if (!selection_) return std::nullopt;
+  if (!selection_ || kind == ReturnKind::kUnprocessed) return std::nullopt;
   const auto delay = retry_delay(settings_, kind == ReturnKind::kFailed, entry.delivery_count,
                                  entry.seq.value + static_cast<std::uint64_t>(now));
   if (delay <= 0) return std::nullopt;

@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-// The error conditions of AMQP 1.0 (sections 2.8.15 to 2.8.18).
+// The error conditions of AMQP 1.0 (sections 2.8.15 to 2.8.18, and 4.5.8).
 namespace leveret::protocol::amqp10::condition {
 
 inline constexpr std::string_view kInternalError = "amqp:internal-error";
@@ -28,5 +28,8 @@ inline constexpr std::string_view kDetachForced = "amqp:link:detach-forced";
 inline constexpr std::string_view kTransferLimitExceeded = "amqp:link:transfer-limit-exceeded";
 inline constexpr std::string_view kMessageSizeExceeded = "amqp:link:message-size-exceeded";
 inline constexpr std::string_view kStolen = "amqp:link:stolen";
+
+inline constexpr std::string_view kUnknownTransaction = "amqp:transaction:unknown-id";
+inline constexpr std::string_view kRollback = "amqp:transaction:rollback";
 
 }  // namespace leveret::protocol::amqp10::condition

@@ -56,7 +56,7 @@ void write_death(Writer& writer, FieldTable death) {
     } else if (name == "original-expiration") {
       if (const auto ttl_ms = whole_number<std::uint32_t>(value.payload))
         writer.symbol("ttl").uint32(*ttl_ms);
-    } else if (valid_utf8(name)) {
+    } else if (valid_utf8(name) && name != kFailuresField) {
       write_field(writer.symbol(name == "time" ? "first-time" : name), value);
     }
   }
@@ -188,6 +188,15 @@ void write_reply_to(Writer& writer, std::optional<std::string_view> property) {
   } else {
     writer.string(queue_address(*property));
   }
+}
+
+std::uint32_t failures_before_death(const FieldValue& deaths) {
+  for (const FieldValue& death : deaths.items()) {
+    if (const auto entry = death.table())
+      return static_cast<std::uint32_t>(
+          std::clamp<std::int64_t>(entry->integer_or(kFailuresField, 0), 0, INT32_MAX));
+  }
+  return 0;
 }
 
 }  // namespace leveret::protocol::amqp10

@@ -49,4 +49,11 @@ std::optional<FieldValue> id_header_of(const Value& id);
 void write_id(Writer& writer, std::optional<std::string_view> property);
 void write_reply_to(Writer& writer, std::optional<std::string_view> property);
 
+inline constexpr std::string_view kAcquiredAnnotation = "x-acquired-count";
+
+// In an x-death entry of an AMQP 1.0 message: its failed deliveries in all queues up to that death.
+inline constexpr std::string_view kFailuresField = "delivery-count";
+// That field of the newest entry, or 0.
+std::uint32_t failures_before_death(const FieldValue& deaths);
+
 }  // namespace leveret::protocol::amqp10

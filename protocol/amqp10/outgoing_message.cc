@@ -23,13 +23,14 @@ MessageHeader message_header_of(const BasicProperties& properties) {
 }
 
 void write_header_section(const MessageHeader& header, const DeliveryFacts& facts,
-                          bool is_dead_letter, std::string& out) {
+                          const std::optional<FieldValue>& deaths, std::string& out) {
   Writer writer(out);
   const auto fields = writer.begin_fields(Descriptor::kHeader);
   writer.boolean(header.durable);
   header.priority ? writer.uint8(*header.priority) : writer.null();
   header.ttl_ms ? writer.uint32(*header.ttl_ms) : writer.null();
-  writer.boolean(facts.first_acquirer && !is_dead_letter).uint32(facts.delivery_count).end(fields);
+  writer.boolean(facts.first_acquirer && !deaths);
+  writer.uint32(facts.delivery_count + (deaths ? failures_before_death(*deaths) : 0)).end(fields);
 }
 
 // Any client can claim this type. Other sections in its body would let it forge a user-id.
@@ -57,6 +58,16 @@ void write_id_or_header(Writer& writer, std::optional<std::string_view> property
   }
 }
 
+// The queue enforces the TTL. If it delivers the message after its absolute-expiry-time, the TTL
+// has started again, for example at a restore.
+bool has_restarted_ttl(const BasicProperties& properties, const Trailer& trailer,
+                       std::int64_t wall_ms) {
+  if (!properties.expiration) return false;
+  const auto expiry =
+      MessageProperties::of(Value::of(trailer.properties_section)).absolute_expiry_time.timestamp();
+  return expiry && *expiry <= wall_ms;
+}
+
 bool is_same_field(const FieldValue& a, const FieldValue& b) {
   return a.type == b.type && a.payload == b.payload;
 }
@@ -67,8 +78,8 @@ EncodedMessage OutgoingMessage::encode(const StoredForm& stored, const DeliveryF
   reset();
   const BasicProperties properties = decode_properties(stored.properties);
   const Trailer trailer = Trailer::parse(stored.trailer, stored.body.size()).value_or(Trailer());
-  const bool is_dead_letter = properties.header_table().find("x-death").has_value();
-  write_header_section(message_header_of(properties), facts, is_dead_letter, out_);
+  const std::optional<FieldValue> deaths = properties.header_table().find("x-death");
+  write_header_section(message_header_of(properties), facts, deaths, out_);
   if (trailer.kind == TrailerKind::kAnnotationsOnly) {
     const bool is_encoded = has_encoded_body(properties, stored.body);
     write_annotations(properties, trailer, facts,
@@ -79,7 +90,8 @@ EncodedMessage OutgoingMessage::encode(const StoredForm& stored, const DeliveryF
     return {out_, stored.body, {}};
   }
   write_annotations(properties, trailer, facts, /*with_type=*/false);
-  const bool keeps_expiry = !is_dead_letter || !facts.client_drops_expired;
+  const bool keeps_expiry = !facts.client_drops_expired ||
+                            (!deaths && !has_restarted_ttl(properties, trailer, facts.wall_ms));
   if (!write_changed_properties(properties, trailer.properties_section, keeps_expiry))
     out_.append(trailer.properties_section);
   out_.append(trailer.application_section);
@@ -149,8 +161,10 @@ void OutgoingMessage::write_annotations(const BasicProperties& properties, const
   const auto map = writer.described(Descriptor::kMessageAnnotations).begin_map();
   if (!trailer.annotations.empty()) write_stored_annotations(writer, trailer);
   for (const NamedHeader& header : headers_) {
-    if (!header.is_sent) write_annotation(writer, {header.name, header.value});
+    if (!header.is_sent && header.name != kAcquiredAnnotation)
+      write_annotation(writer, {header.name, header.value});
   }
+  if (facts.acquired_count > 0) writer.symbol(kAcquiredAnnotation).uint32(facts.acquired_count);
   if (with_type && properties.type)
     write_field(writer.symbol(kTypeAnnotation), {'S', *properties.type});
   write_field(writer.symbol(kExchangeAnnotation), {'S', facts.exchange});
@@ -182,7 +196,8 @@ void OutgoingMessage::skip_headers_of_bare_message(const Trailer& trailer) {
 void OutgoingMessage::write_stored_annotations(Writer& writer, const Trailer& trailer) {
   for (const auto& [key, value] : Value::of(trailer.annotations).entries()) {
     const std::string_view text = key.text().value_or("");
-    if (text == kExchangeAnnotation || text == kRoutingKeyAnnotation) continue;
+    if (text == kExchangeAnnotation || text == kRoutingKeyAnnotation || text == kAcquiredAnnotation)
+      continue;
     const std::string_view name = header_of_annotation(text);
     NamedHeader* header = find_header(name);
     projected_.clear();

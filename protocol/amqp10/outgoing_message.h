@@ -22,6 +22,9 @@ struct DeliveryFacts {
   std::string_view mqtt_exchange = "amq.topic";
   // The client discards a message after its absolute-expiry-time, without showing it to anybody.
   bool client_drops_expired = false;
+  std::int64_t wall_ms = 0;  // the present time; needed only for such a client
+  // Earlier deliveries, including those that the consumer has released.
+  std::uint32_t acquired_count = 0;
 };
 
 // The bytes of a message, in this order.

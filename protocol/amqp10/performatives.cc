@@ -97,6 +97,18 @@ class CompositeDecoder {
     field = value;
     return form != FieldForm::kMap || value.type() == Type::kMap;
   }
+  static bool read_transactional(const Value& value, DeliveryState& state) {
+    Items fields = value.inner().items();
+    const auto id = fields.next().binary();
+    const Value outcome = fields.next();
+    if (value.descriptor() == Descriptor::kDeclared) {
+      state.kind = DeliveryState::Kind::kDeclared;
+    } else if (!outcome.is_null() && (!read(outcome, state, FieldForm::kImplied) || state.txn_id)) {
+      return false;
+    }
+    state.txn_id = id;
+    return id.has_value();
+  }
   static bool read(const Value& value, DeliveryState& state, FieldForm) {
     using Kind = DeliveryState::Kind;
     switch (value.descriptor()) {
@@ -117,8 +129,7 @@ class CompositeDecoder {
         break;
       case Descriptor::kDeclared:
       case Descriptor::kTransactionalState:
-        state.kind = Kind::kTransactional;
-        break;
+        return read_transactional(value, state);
       default:
         return false;
     }
@@ -172,7 +183,7 @@ class CompositeEncoder {
   static bool is_set(std::string_view field) { return !field.empty(); }
   static bool is_set(const Value& field) { return !field.is_null(); }
   static bool is_set(const DeliveryState& state) {
-    return outcome_descriptor(state) != Descriptor::kUnknown;
+    return state.txn_id || outcome_descriptor(state) != Descriptor::kUnknown;
   }
 
   template <typename T>
@@ -206,6 +217,15 @@ class CompositeEncoder {
     }
   }
   void write(const DeliveryState& state, FieldForm) {
+    if (!state.txn_id) return write_outcome(state);
+    const bool is_declared = state.kind == DeliveryState::Kind::kDeclared;
+    const auto list =
+        writer_.begin_fields(is_declared ? Descriptor::kDeclared : Descriptor::kTransactionalState);
+    writer_.binary(*state.txn_id);
+    if (outcome_descriptor(state) != Descriptor::kUnknown) write_outcome(state);
+    writer_.end(list);
+  }
+  void write_outcome(const DeliveryState& state) {
     const auto list = writer_.begin_fields(outcome_descriptor(state));
     CompositeEncoder encoder(writer_);
     visit_outcome_fields(encoder, state);

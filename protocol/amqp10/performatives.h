@@ -34,9 +34,9 @@ struct DeliveryState {
     kRejected,
     kReleased,
     kModified,
-    // The fields of these two are not decoded, and they are written as kNone.
+    kDeclared,
+    // Its fields are not decoded, and it is written as kNone.
     kReceived,
-    kTransactional,
   };
   Kind kind = Kind::kNone;
   // For kRejected.
@@ -45,6 +45,8 @@ struct DeliveryState {
   bool delivery_failed = false;
   bool undeliverable_here = false;
   Value message_annotations{};
+  // For kDeclared. With any other kind, this makes it the outcome of a transactional-state.
+  std::optional<std::string_view> txn_id{};
 };
 
 struct Source {

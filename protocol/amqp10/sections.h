@@ -10,6 +10,7 @@
 namespace leveret::protocol::amqp10 {
 
 inline constexpr std::uint32_t kBodySectionsMax = 65536;
+inline constexpr std::uint8_t kDefaultPriority = 4;
 
 // The broker sets first-acquirer and delivery-count itself, so it does not read them.
 struct MessageHeader {

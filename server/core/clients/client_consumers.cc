@@ -333,11 +333,12 @@ void ClientConsumers::requeue(ConsumerKey key, Kind kind) {
   settle(kind, entries);
 }
 
-void ClientConsumers::settle_oldest(ConsumerKey key, Kind kind, Connection::LoopSet* loops) {
+void ClientConsumers::settle_oldest(const std::set<ConsumerKey>& keys, Kind kind,
+                                    Connection::LoopSet* loops) {
   std::map<ConsumerKey, std::uint64_t> oldest_tags;
   unacked_.find_oldest([&](const Entry& entry) {
-    if (key == 0 || entry.consumer == key) oldest_tags.try_emplace(entry.consumer, entry.tag);
-    return entry.consumer == key;
+    if (keys.contains(entry.consumer)) oldest_tags.try_emplace(entry.consumer, entry.tag);
+    return oldest_tags.size() == keys.size();
   });
   Entries entries;
   for (const auto& [consumer, tag] : oldest_tags) unacked_.take(tag, &entries);
@@ -404,8 +405,10 @@ void ClientConsumers::check_timeouts() {
   if (connection_.is_paused()) return check_within(kSoonMs);
   const Loop& loop = connection_.loop();
   const MonotonicMs began = loop.clock().now_ms();
-  if (const auto overdue = timeouts_->find_overdue(loop.now(), unacked_))
+  if (const auto overdue = timeouts_->find_overdue(loop.now(), unacked_)) {
+    check_within(kSoonMs);
     return connection_.on_ack_timeout(channel_, *overdue);
+  }
   // Very many deliveries without a timeout, beside a few with a short one, make the search slow.
   constexpr MonotonicMs kPauseFactor = 20;
   check_within(std::max(timeouts_->interval_ms(), kPauseFactor * (loop.clock().now_ms() - began)));

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -141,8 +142,8 @@ class ClientConsumers {
   void when_settled(const QueueId& queue, const std::function<void()>& then);
   // Requeues the deliveries of one cancelled consumer.
   void requeue(ConsumerKey key, Kind kind = Kind::kRequeue);
-  // Settles the oldest delivery of that consumer, or with 0 of each one. Adds the other loops.
-  void settle_oldest(ConsumerKey key, Kind kind, Connection::LoopSet* loops);
+  // Settles the oldest delivery of each of these consumers. Adds the other loops.
+  void settle_oldest(const std::set<ConsumerKey>& keys, Kind kind, Connection::LoopSet* loops);
   // The channel ends, after cancel_all(). `blameless`: no delivery limit counts the returns.
   void return_all(Connection::LoopSet* loops, bool blameless = false);
 

@@ -130,7 +130,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // A delivery is on its way back to that loop.
   void note_returned(std::uint16_t loop) { returned_to_.insert(loop); }
   virtual void on_consumer_cancelled(const CancelMail& /*mail*/) {}
-  // Must close the channel or the connection. By default it calls close_by_server().
+  // Must requeue the delivery, or close its channel. By default it calls close_by_server().
   virtual void on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue);
   // See direct_reply.h. False: the channel does not have that address, or not any more.
   virtual bool has_reply_address(const ChannelAddress& /*channel*/,

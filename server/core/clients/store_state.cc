@@ -2,6 +2,7 @@
 
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 
@@ -27,6 +28,20 @@ void after_confirms(Loop& loop, const QueueId& queue, const Task& then) {
   };
   // Not at once: a queue delivers a new message before its confirm is registered.
   loop.send(queue.loop, Task(wait));
+}
+
+void warn_unless_durable(Loop& loop, const QueueId& queue) {
+  tell_queue(loop, queue, [](QueueHost& host) {
+    const QueueIdentity& it = host.identity();
+    if (it.durable || it.auto_delete || it.exclusive_owner != ConnectionId() ||
+        !host.note_durable_publisher())
+      return;
+    log_of(LogArea::kQueue)
+        .warn(
+            "queue '{}' in vhost '{}' gets durable messages, but is not durable itself, so a "
+            "restart loses them. Delete it when it is empty, and declare it as durable",
+            it.name, it.vhost);
+  });
 }
 
 void explain_refusal(Loop& loop, const std::optional<QueueId>& queue,

@@ -21,6 +21,10 @@ bool disk_can_spare(const Loop& loop, std::uint64_t bytes);
 // if the store fails.
 void after_confirms(Loop& loop, const QueueId& queue, const Task& then);
 
+// For a queue that gets a durable message. It logs once for each queue that is neither durable nor
+// temporary.
+void warn_unless_durable(Loop& loop, const QueueId& queue);
+
 struct PublishRefusal {
   bool is_store_failure = false;  // otherwise a queue is at its length limit
   std::string queue = {};         // empty: it is not known

@@ -47,6 +47,8 @@ void DeadLetters::add(const QueueHost& source, const queue::Effect& effect) {
   letter.has_routing_key = settings.dead_letter_routing_key.has_value();
   letter.routing_key = settings.dead_letter_routing_key.value_or("");
   letter.delayed = settings.delays;
+  if (source.counts_deliveries() && !effect.message->trailer().empty())
+    letter.failures = queue::failed_deliveries_of(effect);
   letter.admitted_to = queues_of(loop_).waiting_queues().target_of(source.id());
   letters_.push_back(std::move(letter));
 }
@@ -229,7 +231,8 @@ std::optional<DeadLetters::Route> DeadLetters::find_route(const Letter& letter, 
                                                           .seconds = loop_.wall_ms() / 1000,
                                                           .keep_cc = !letter.has_routing_key,
                                                           .with_last_time = !dead.trailer().empty(),
-                                                          .own_deaths = dead.own_deaths()});
+                                                          .own_deaths = dead.own_deaths(),
+                                                          .failures = letter.failures});
   properties.headers = protocol::FieldTable(history.headers());
   const auto slip_headers = exchange::keep_slip_destination(
       *vhost->routes, {dead.exchange(), dead.routing_key(), {}, *properties.headers}, letter.key(),

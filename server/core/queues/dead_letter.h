@@ -85,7 +85,8 @@ class DeadLetters {
   struct Letter {
     queue::Effect effect;
     QueueId queue_id;
-    int attempts = 0;  // that have found only deleted queues
+    int attempts = 0;            // that have found only deleted queues
+    std::uint32_t failures = 0;  // see Death
     queue::store::QueueStore::Key source = 0;
     std::string vhost;
     std::string queue;

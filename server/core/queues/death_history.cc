@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "protocol/amqp10/header_mapping.h"
 #include "queue/message_editor.h"
 #include "server/core/queues/mqtt_names.h"
 
@@ -60,7 +61,8 @@ std::string counted_entry(FieldTable entry, std::int64_t count, const Death& dea
   for (const auto& field : entry) {
     if (field.name == "count") {
       raised.int64("count", count);
-    } else if (!death.with_last_time || field.name != "last-time") {
+    } else if (field.name != protocol::amqp10::kFailuresField &&
+               (!death.with_last_time || field.name != "last-time")) {
       raised.value(field.name, field.value);
     }
   }
@@ -117,8 +119,13 @@ DeathHistory DeathHistory::after(const protocol::BasicProperties& properties, co
   std::optional<FieldTable> replaced;
   const std::string rest = others(before, death, &count, &replaced);
   std::string deaths;
-  protocol::append_array_table(deaths, replaced ? counted_entry(*replaced, count + 1, death)
-                                                : new_entry(properties, before, death));
+  std::string entry =
+      replaced ? counted_entry(*replaced, count + 1, death) : new_entry(properties, before, death);
+  const std::int64_t failures =
+      std::int64_t{death.failures} + protocol::amqp10::failures_before_death(before.get("x-death"));
+  if (failures > 0)
+    entry += FieldTableBuilder().int64(protocol::amqp10::kFailuresField, failures).take();
+  protocol::append_array_table(deaths, entry);
   deaths += rest;
 
   FieldTableBuilder headers;

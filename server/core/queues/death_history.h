@@ -22,6 +22,7 @@ struct Death {
   // A repeated death gets the field last-time, which only AMQP 1.0 has.
   bool with_last_time = false;
   std::uint8_t own_deaths = 0;  // Message::own_deaths() before this one
+  std::uint32_t failures = 0;   // failed deliveries from that queue, if they are to be recorded
 };
 
 // The x-death header: where and why a message died, newest first, one entry for each queue and

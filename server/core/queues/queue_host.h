@@ -93,6 +93,9 @@ class QueueHost final : public queue::store::StoredQueue {
   // Whether the last delivery was at most a millisecond ago.
   bool delivers(MonotonicMs now) const { return now - statistics_.delivered_at() <= 1; }
 
+  // Returns true at the first call.
+  bool note_durable_publisher() { return !std::exchange(has_durable_publisher_, true); }
+
   // Consumers. ConsumerDispatcher documents these functions.
 
   using ConsumeResult = server::ConsumeResult;
@@ -237,6 +240,7 @@ class QueueHost final : public queue::store::StoredQueue {
   queue::store::QueueStore::Key store_key_ = 0;
   int drains_ = 0;
   bool dirty_ = false;
+  bool has_durable_publisher_ = false;
   bool has_cycle_ = false;    // why the last kept dead letter has failed
   bool has_expired_ = false;  // x-expires has asked for the deletion
 };

@@ -118,8 +118,8 @@ class BrowserLink final : public OutgoingLink {
   }
 
   void show(const queue::Entry& entry) {
-    const auto pieces = encode_for(*this, *entry.message, entry.redelivered,
-                                   entry.delivery_count - entry.plain_returns);
+    const auto pieces = encode_for(*this, *entry.message,
+                                   {entry.redelivered, entry.delivery_count, entry.plain_returns});
     if (!pieces) return;
     // No unacked delivery has this tag, so an outcome finds nothing to settle.
     send({*pieces, &entry.message, session().consumers().next_tag(), sends_settled_});

@@ -8,6 +8,7 @@
 #include "server/core/clients/store_state.h"
 #include "server/frontends/amqp10/session.h"
 #include "server/frontends/amqp10/session_publisher.h"
+#include "server/frontends/amqp10/transactions.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::amqp10 {
@@ -188,6 +189,11 @@ void Amqp10Connection::remove_session(std::uint16_t channel) {
   defer([gone] {});
 }
 
+Transactions& Amqp10Connection::transactions() {
+  if (!transactions_) transactions_ = std::make_unique<Transactions>(*this);
+  return *transactions_;
+}
+
 void Amqp10Connection::check_access_of_links() {
   for (const auto& [channel, session] : sessions_) {
     for (const auto& [handle, link] : session->links()) {
@@ -333,6 +339,7 @@ void Amqp10Connection::on_tick() {
   if (!is_open()) return;
   if (withholds_credit_) review_credit();
   if (!parked_.empty()) go_on_later();
+  for (const auto& [channel, session] : sessions_) session->overdue().on_tick();
   // The disk may have become full.
   if (is_paused(Pause::kOutcomes)) touch_output();
   const std::uint64_t version = client().vhost()->routes->version();
@@ -464,12 +471,7 @@ void Amqp10Connection::on_consumer_cancelled(const CancelMail& mail) {
 }
 
 void Amqp10Connection::on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue) {
-  sessions_.at(channel.value)
-      ->fail(
-          {condition::kPreconditionFailed,
-           fmt::format("delivery acknowledgement timed out after {} ms for consumer '{}' of "
-                       "queue '{}'; settle sooner, or raise the consumer timeout",
-                       overdue.watch.timeout_ms, overdue.watch.consumer_tag, overdue.watch.queue)});
+  sessions_.at(channel.value)->overdue().requeue(overdue);
 }
 
 bool Amqp10Connection::has_reply_address(const ChannelAddress& address,

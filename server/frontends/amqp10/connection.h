@@ -18,6 +18,7 @@
 namespace leveret::server::amqp10 {
 
 class Session;
+class Transactions;
 
 // One AMQP 1.0 connection. It cuts the input into frames, and passes them to its Handshake or to
 // one of its sessions.
@@ -49,6 +50,9 @@ class Amqp10Connection final : public SocketConnection {
   // Null: the session is gone, even if a later one has its channel.
   Session* find_session(const ChannelAddress& address) const;
   void remove_session(std::uint16_t channel);
+  // They are made at the first use.
+  Transactions& transactions();
+  bool has_transactions() const { return transactions_ != nullptr; }
   // Closes the connection at once. REQUIRES: no queue is in the middle of a command.
   void fail(const Error& error);
   // Ends each session that has a link whose check_access() fails. May throw PermissionUnknown.
@@ -141,6 +145,7 @@ class Amqp10Connection final : public SocketConnection {
 
   Handshake handshake_{*this};
   std::map<std::uint16_t, std::unique_ptr<Session>> sessions_;
+  std::unique_ptr<Transactions> transactions_;
   std::list<std::function<void()>> deferred_;
   TimerId heartbeat_timer_;
   AlarmInputShare taken_in_alarm_;

@@ -51,13 +51,14 @@ struct ConsumerLink::Subscriber final : ClientConsumer {
   Taken deliver(const queue::Effect& delivery) override {
     Amqp10Connection& connection = link->connection();
     if (delivery.appended) connection.note_reliance();
-    link->deliver(delivery.message, {0, queue, delivery.seq, key}, delivery.redelivered,
-                  delivery.delivery_count - delivery.plain_returns, delivery.appended);
+    link->deliver(delivery.message, {0, queue, delivery.seq, key},
+                  {delivery.redelivered, delivery.delivery_count, delivery.plain_returns},
+                  delivery.appended);
     return connection.after_delivery(queue, delivery.consumer);
   }
   bool take(const DeliverMail& mail) override {
-    link->deliver(mail.message, {0, queue, mail.seq, key, mail.store_key}, mail.redelivered,
-                  mail.delivery_count - mail.plain_returns, mail.store_key != 0);
+    link->deliver(mail.message, {0, queue, mail.seq, key, mail.store_key},
+                  {mail.redelivered, mail.delivery_count, mail.plain_returns}, mail.store_key != 0);
     return true;
   }
   void on_supply(const SupplyMail& mail) override { link->on_supply(mail); }
@@ -70,7 +71,7 @@ std::shared_ptr<Link> make_consumer_link(Session& session, const wire::Attach& a
   return std::make_shared<ConsumerLink>(session, attach);
 }
 
-const ConsumerLink* ConsumerLink::of(const ClientConsumers& consumers, ConsumerKey key) {
+ConsumerLink* ConsumerLink::of(const ClientConsumers& consumers, ConsumerKey key) {
   // No other kind of link starts a consumer.
   const auto* subscriber = static_cast<const Subscriber*>(consumers.find(key));
   return subscriber == nullptr ? nullptr : subscriber->link;
@@ -152,11 +153,23 @@ void ConsumerLink::describe(Amqp10Details::Session* details) const {
 // Credit.
 
 void ConsumerLink::on_flow(const wire::Flow& flow) {
-  const ClientConsumer* own = consumer();
-  if (own == nullptr) return;
-  ++last_grant_;
-  if (drains() || flow.echo) asked_in_grant_ = last_grant_;
-  session().consumers().grant_credit(*own, {last_grant_, taken_ + credit(), drains(), flow.echo});
+  if (flow.properties.find("txn-id"))
+    return fail(Error{
+        condition::kNotImplemented,
+        "transactional acquisition is not supported; name the transaction in the disposition"});
+  if (drains() || flow.echo) asked_in_grant_ = last_grant_ + 1;
+  pass_on_credit(flow.echo);
+}
+
+void ConsumerLink::set_overdue(bool is_overdue) {
+  is_overdue_ = is_overdue;
+  if (is_attached()) pass_on_credit(/*echo=*/false);
+}
+
+void ConsumerLink::pass_on_credit(bool echo) {
+  if (const ClientConsumer* own = consumer())
+    session().consumers().grant_credit(
+        *own, {++last_grant_, taken_ + (is_overdue_ ? 0 : credit()), drains(), echo});
 }
 
 void ConsumerLink::on_supply(const SupplyMail& supply) {
@@ -179,13 +192,13 @@ void ConsumerLink::on_supply(const SupplyMail& supply) {
 // Deliveries.
 
 void ConsumerLink::deliver(const queue::MessageRef& message, const ClientConsumers::Entry& entry,
-                           bool redelivered, std::uint32_t failures, bool is_stored) {
+                           const Attempts& attempts, bool is_stored) {
   ++taken_;
   if (!is_attached()) return decline(entry);
-  const auto pieces = encode_for(*this, *message, redelivered, failures);
+  const auto pieces = encode_for(*this, *message, attempts);
   if (!pieces) return decline(entry);
   ClientConsumers& consumers = session().consumers();
-  const std::uint64_t tag = consumers.record(entry, sends_settled_, redelivered);
+  const std::uint64_t tag = consumers.record(entry, sends_settled_, attempts.redelivered);
   if (sends_settled_ && !no_ack_)
     consumers.settle_unsent(SettleMail::Kind::kAck, queue_, entry.seq);
   // RabbitMQ's Go client drops a reply that arrives before the confirm of its request.
@@ -234,6 +247,13 @@ void ConsumerLink::on_consumer_cancelled(CancelMail::Reason reason) {
       reason, "queue '" + own->queue_name + "' in vhost '" + client().vhost_name() + "'"));
 }
 
+// The oldest message may have made the worker give up. A delivery limit must not drop the others,
+// which were only prefetched. A worker that has settled a message may simply be done. If it is not,
+// the bad message comes first next time. Qpid JMS reports its failures itself.
+ConsumerKey ConsumerLink::suspect() const {
+  return has_outcome_ || connection().agreement().is_qpid_jms ? 0 : key_;
+}
+
 void ConsumerLink::release(Ending ending, const std::function<void()>& done) {
   Connection::LoopSet loops;
   // A session that ends returns the messages of all its links by itself.
@@ -241,10 +261,7 @@ void ConsumerLink::release(Ending ending, const std::function<void()>& done) {
     ClientConsumers& consumers = session().consumers();
     if (const ClientConsumer* own = consumer()) consumers.cancel_now(*own);
     return_declined();
-    // The oldest message may have made the worker give up. A delivery limit must not drop the
-    // others, which were only prefetched. Qpid JMS reports its failures itself.
-    if (!connection().agreement().is_qpid_jms)
-      consumers.settle_oldest(key_, SettleMail::Kind::kNack, &loops);
+    if (suspect() != 0) consumers.settle_oldest({key_}, SettleMail::Kind::kNack, &loops);
     consumers.requeue(key_, SettleMail::Kind::kUnprocessed);
     loops.insert(queue_.loop);
     if (outcomes_are_stalled(connection().loop())) loops.clear();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "server/frontends/amqp10/link.h"
+#include "server/frontends/amqp10/message_encoding.h"
 #include "server/frontends/amqp10/termini.h"
 
 namespace leveret::server::amqp10 {
@@ -23,10 +24,15 @@ class ConsumerLink final : public OutgoingLink {
   ConsumerLink(Session& session, const wire::Attach& attach) : OutgoingLink(session, attach) {}
 
   // As Session::link_of_consumer(), without a search. Null: the consumer is gone.
-  static const ConsumerLink* of(const ClientConsumers& consumers, ConsumerKey key);
+  static ConsumerLink* of(const ClientConsumers& consumers, ConsumerKey key);
   // For deliveries that the client settles without an outcome. Valid as long as the link.
   wire::DeliveryState default_outcome() const;
 
+  void note_outcome() { has_outcome_ = true; }
+  // While this is true, the queue gets none of the link's credit.
+  void set_overdue(bool is_overdue);
+
+  ConsumerKey suspect() const override;
   ErrorResult check_access() const override;
   void describe(Amqp10Details::Session* details) const override;
   void on_consumer_cancelled(CancelMail::Reason reason) override;
@@ -39,10 +45,11 @@ class ConsumerLink final : public OutgoingLink {
   void consume(const ResolvedSource& source);
   void send_attach(const ResolvedSource& source);
   void on_flow(const wire::Flow& flow) override;
+  void pass_on_credit(bool echo);
   void on_supply(const SupplyMail& supply);
   // A queue may be in the middle of a command in these two functions.
   void deliver(const queue::MessageRef& message, const ClientConsumers::Entry& entry,
-               bool redelivered, std::uint32_t failures, bool is_stored);
+               const Attempts& attempts, bool is_stored);
   void decline(const ClientConsumers::Entry& entry);
   void release_after_confirm(std::uint64_t tag);
   void return_declined();
@@ -53,6 +60,8 @@ class ConsumerLink final : public OutgoingLink {
   QueueId queue_;
   ConsumerKey key_ = 0;
   bool no_ack_ = false;
+  bool has_outcome_ = false;
+  bool is_overdue_ = false;
 
   bool sends_settled_ = false;
   std::optional<bool> reported_active_;

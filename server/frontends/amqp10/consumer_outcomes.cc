@@ -13,6 +13,7 @@
 #include "server/frontends/amqp10/consumer_link.h"
 #include "server/frontends/amqp10/link_kinds.h"
 #include "server/frontends/amqp10/session.h"
+#include "server/frontends/amqp10/transactions.h"
 
 // What the outcomes of a consumer do to its messages.
 namespace leveret::server::amqp10 {
@@ -96,10 +97,12 @@ MaybeError read_modification(const Connection& connection, const wire::Value& an
 }
 
 void settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
-                         ClientConsumers::Entries& entries) {
+                         ClientConsumers::Entries& entries, Transactions::Id transaction) {
   ClientConsumers& consumers = session.consumers();
+  const SettleMail::Kind kind = settlement_of(session, outcome);
   if (!outcome.error && outcome.message_annotations.entries().empty())
-    return consumers.settle(settlement_of(session, outcome), entries);
+    return transaction == 0 ? consumers.settle(kind, entries)
+                            : consumers.defer({kind, entries, nullptr, transaction});
   queue::Amendment amendment;
   if (outcome.error) {
     amendment.edit = annotating_edit(session.connection(), reason_annotations(*outcome.error),
@@ -109,35 +112,55 @@ void settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
     consumers.unacked().put_back(entries);
     return session.fail(std::move(*error));
   }
-  consumers.settle_amended(settlement_of(session, outcome), entries, amendment);
+  if (transaction == 0) return consumers.settle_amended(kind, entries, amendment);
+  consumers.defer(
+      {kind, entries, std::make_shared<queue::Amendment>(std::move(amendment)), transaction});
 }
 
-void settle_with_defaults(Session& session, const ClientConsumers::Entries& entries) {
+void settle_with_defaults(Session& session, const ClientConsumers::Entries& entries,
+                          Transactions::Id transaction) {
   std::map<ConsumerKey, ClientConsumers::Entries> by_consumer;
   for (const ClientConsumers::Entry& entry : entries) by_consumer[entry.consumer].push_back(entry);
   for (auto& [key, of_link] : by_consumer) {
     const ConsumerLink* link = ConsumerLink::of(session.consumers(), key);
     const wire::DeliveryState released{.kind = OutcomeKind::kReleased};
-    settle_with_outcome(session, link == nullptr ? released : link->default_outcome(), of_link);
+    settle_with_outcome(session, link == nullptr ? released : link->default_outcome(), of_link,
+                        transaction);
   }
 }
 
 }  // namespace
 
 void apply_outcome(Session& session, std::uint64_t first_tag, std::uint64_t last_tag,
-                   const wire::DeliveryState& outcome) {
+                   const wire::Disposition& disposition) {
+  const wire::DeliveryState& outcome = disposition.state;
+  Amqp10Connection& connection = session.connection();
+  const Transactions::Id transaction =
+      outcome.txn_id ? connection.transactions().find(*outcome.txn_id) : 0;
+  if (disposition.settled && connection.has_transactions())
+    connection.transactions().note_settled(session, first_tag, last_tag);
+  if (!session.overdue().empty() && session.overdue().settle(first_tag, last_tag) &&
+      transaction != 0)
+    connection.transactions().doom(transaction,
+                                   "one of its deliveries was requeued after the consumer timeout");
   // It is reused, so that a disposition allocates nothing.
   thread_local ClientConsumers::Entries entries;
   entries.clear();
   UnackedDeliveries& unacked = session.consumers().unacked();
   unacked.take_range(first_tag, last_tag, &entries);
   if (entries.empty()) return;
-  const ConsumerLink* link = ConsumerLink::of(session.consumers(), entries.front().consumer);
+  if (outcome.txn_id && transaction == 0) {
+    unacked.put_back(entries);
+    return session.fail(unknown_transaction_error());
+  }
+  if (transaction != 0) connection.transactions().add(transaction, session, disposition, entries);
+  ConsumerLink* link = ConsumerLink::of(session.consumers(), entries.front().consumer);
+  if (link != nullptr) link->note_outcome();
   session.connection().note_settlement(unacked.size(), link == nullptr ? 0 : link->credit());
   if (outcome.kind == OutcomeKind::kNone) {
-    settle_with_defaults(session, entries);
+    settle_with_defaults(session, entries, transaction);
   } else {
-    settle_with_outcome(session, outcome, entries);
+    settle_with_outcome(session, outcome, entries, transaction);
   }
   constexpr std::size_t kEntriesKept = 4096;
   if (entries.capacity() > kEntriesKept) entries = ClientConsumers::Entries();

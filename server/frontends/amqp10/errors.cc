@@ -44,9 +44,12 @@ Error to_error(const protocol::AmqpError& error) {
               error.text.substr(error.text.starts_with(prefix) ? prefix.size() : 0)};
 }
 
-Error no_transactions_error() {
-  return {condition::kNotImplemented,
-          "transactions are not supported over AMQP 1.0; use a session that is not transacted"};
+Error unknown_transaction_error() {
+  return {condition::kUnknownTransaction, "this connection has no open transaction with that id"};
+}
+
+Error rollback_error(std::string_view because) {
+  return {condition::kRollback, "the transaction was rolled back, because " + std::string(because)};
 }
 
 }  // namespace leveret::server::amqp10

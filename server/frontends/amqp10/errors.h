@@ -22,6 +22,7 @@ using MaybeError = std::optional<Error>;
 
 // Translates an error of the client layer. The description lacks the name of the reply code.
 Error to_error(const protocol::AmqpError& error);
-Error no_transactions_error();
+Error unknown_transaction_error();
+Error rollback_error(std::string_view because);
 
 }  // namespace leveret::server::amqp10

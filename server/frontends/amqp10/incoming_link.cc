@@ -4,6 +4,7 @@
 
 #include "server/frontends/amqp10/link.h"
 #include "server/frontends/amqp10/session.h"
+#include "server/frontends/amqp10/transactions.h"
 
 namespace leveret::server::amqp10 {
 namespace {
@@ -105,6 +106,15 @@ MaybeError IncomingLink::begin_delivery(const wire::Transfer& transfer) {
   return std::nullopt;
 }
 
+MaybeError IncomingLink::join_transaction(std::string_view txn_id) {
+  if (is_coordinator() || current_.transaction != 0) return std::nullopt;
+  current_.transaction = connection().transactions().find(txn_id);
+  if (current_.transaction == 0) return unknown_transaction_error();
+  connection().transactions().count_begun(current_.transaction, 1);
+  if (publishes_) return std::nullopt;
+  return Error{condition::kNotImplemented, "a management request cannot be part of a transaction"};
+}
+
 MaybeError IncomingLink::check_transfer(const wire::Transfer& transfer, std::size_t bytes) const {
   if (transfer.delivery_id.value_or(current_.id) != current_.id)
     return Error{condition::kInvalidField,
@@ -115,8 +125,6 @@ MaybeError IncomingLink::check_transfer(const wire::Transfer& transfer, std::siz
         condition::kNotImplemented,
         fmt::format("message-format {} is not supported; use 0", *transfer.message_format)};
   }
-  if (transfer.state.kind == wire::DeliveryState::Kind::kTransactional)
-    return no_transactions_error();
   if (transfer.resume) return Error{condition::kNotImplemented, "a delivery cannot be resumed"};
   if (transfer.rcv_settle_mode == wire::ReceiverSettleMode::kSecond && !current_.settled)
     return Error{condition::kNotImplemented, "rcv-settle-mode second is not supported; use first"};
@@ -141,7 +149,9 @@ void IncomingLink::take_transfer(const wire::Transfer& transfer, std::string_vie
   const bool completes = !transfer.more && !transfer.aborted;
 
   MaybeError error;
-  if (is_attached() && is_first) error = begin_delivery(transfer);
+  if (transfer.state.txn_id) [[unlikely]]
+    error = join_transaction(*transfer.state.txn_id);
+  if (is_attached() && is_first && !error) error = begin_delivery(transfer);
   if (is_attached() && !error) error = check_transfer(transfer, payload.size());
   if (error || !is_attached()) [[unlikely]] {
     if (completes && current_.settled) on_lost();
@@ -153,21 +163,25 @@ void IncomingLink::take_transfer(const wire::Transfer& transfer, std::string_vie
   if (credit_ <= last_grant_ / 2 || owes_flow_ || client().throttle().watches())
     connection().review_credit_soon();
 
-  if (transfer.aborted) return drop_unfinished();
-  if (completes && assembled_.empty()) return pass_on({current_.id, current_.settled, payload});
+  if (transfer.aborted) {
+    if (current_.transaction != 0)
+      connection().transactions().count_begun(current_.transaction, -1);
+    return drop_unfinished();
+  }
+  if (completes && assembled_.empty()) return pass_on(current_.with_payload(payload));
   assembled_.append(payload);
   connection().set_incomplete_bytes(connection().incomplete_bytes() + payload.size());
   if (!completes) return;
-  pass_on({current_.id, current_.settled, assembled_.view()});
+  pass_on(current_.with_payload(assembled_.view()));
   drop_unfinished();
 }
 
 void IncomingLink::pass_on(const IncomingDelivery& delivery) {
   usual_bytes_ = std::max<std::uint64_t>(delivery.payload.size(), usual_bytes_ - usual_bytes_ / 8);
-  if (!publishes_) connection().note_adds_replies();
+  if (!publishes_ && !is_coordinator()) connection().note_adds_replies();
   const auto plan = [&] {
     const auto copy = std::make_shared<const std::string>(delivery.payload);
-    const IncomingDelivery kept{delivery.id, delivery.settled, *copy};
+    const IncomingDelivery kept = delivery.with_payload(*copy);
     PermissionRetry retry{[this, copy, kept] { pass_on(kept); }};
     // The client would not know which settled messages to send again, so those wait.
     if (!kept.settled) {
@@ -186,8 +200,10 @@ void IncomingLink::drop_unfinished() {
   assembled_.release();
 }
 
-void IncomingLink::settle(const IncomingDelivery& delivery, const wire::DeliveryState& outcome) {
+void IncomingLink::settle(const IncomingDelivery& delivery, wire::DeliveryState outcome) {
   if (delivery.settled) return;
+  const std::string txn_id = Transactions::to_wire(delivery.transaction);
+  if (delivery.transaction != 0) outcome.txn_id = txn_id;
   session_.write(
       wire::Disposition{wire::Role::kReceiver, delivery.id, {}, /*settled=*/true, outcome});
 }

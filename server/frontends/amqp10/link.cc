@@ -9,7 +9,6 @@ namespace leveret::server::amqp10 {
 namespace {
 
 MaybeError find_missing_feature(const wire::Attach& attach) {
-  if (attach.coordinator) return no_transactions_error();
   if (attach.rcv_settle_mode == wire::ReceiverSettleMode::kSecond)
     return Error{condition::kNotImplemented, "rcv-settle-mode second is not supported; use first"};
   if (!attach.unsettled.entries().empty() || attach.incomplete_unsettled) {

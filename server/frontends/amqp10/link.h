@@ -120,7 +120,12 @@ class Link : public std::enable_shared_from_this<Link> {
 struct IncomingDelivery {
   std::uint32_t id = 0;
   bool settled = false;
-  std::string_view payload;  // the sections, not yet validated
+  std::string_view payload;       // the sections, not yet validated
+  std::uint64_t transaction = 0;  // see Transactions::Id; 0: none
+
+  IncomingDelivery with_payload(std::string_view other) const {
+    return {id, settled, other, transaction};
+  }
 };
 
 // A link on which the client sends. It grants and enforces credit, and assembles messages.
@@ -145,8 +150,9 @@ class IncomingLink : public Link {
   virtual bool takes_more() { return true; }
   // The vhost's queues or exchanges have changed.
   virtual void review_target() {}
+  virtual bool is_coordinator() const { return false; }
   // Sends the outcome, unless the client has settled the delivery.
-  void settle(const IncomingDelivery& delivery, const wire::DeliveryState& outcome);
+  void settle(const IncomingDelivery& delivery, wire::DeliveryState outcome);
 
  private:
   friend class Session;
@@ -161,6 +167,7 @@ class IncomingLink : public Link {
   bool admits(const wire::Transfer& transfer, std::size_t bytes);
   void take_transfer(const wire::Transfer& transfer, std::string_view payload);
   MaybeError begin_delivery(const wire::Transfer& transfer);
+  MaybeError join_transaction(std::string_view txn_id);
   MaybeError check_transfer(const wire::Transfer& transfer, std::size_t bytes) const;
   void pass_on(const IncomingDelivery& delivery);
   void set_credit(std::uint64_t credit);
@@ -214,6 +221,8 @@ class OutgoingLink : public Link {
   // Sends the link's present state, behind the deliveries so far.
   void send_flow(std::optional<std::uint32_t> available = {}, const wire::Value& properties = {});
 
+  // The consumer whose oldest delivery may be why the client leaves in order. 0: there is none.
+  virtual ConsumerKey suspect() const { return 0; }
   // The queue or the AccessMonitor has cancelled consumer().
   virtual void on_consumer_cancelled(CancelMail::Reason /*reason*/) {}
   // A delivery that has waited in SessionOutput is dropped, because the link or its session

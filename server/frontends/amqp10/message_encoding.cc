@@ -9,16 +9,19 @@
 namespace leveret::server::amqp10 {
 
 std::optional<MessagePieces> encode_for(OutgoingLink& link, const queue::Message& message,
-                                        bool redelivered, std::uint32_t failures) {
+                                        const Attempts& attempts) {
   thread_local wire::OutgoingMessage encoder;
-  const wire::EncodedMessage encoded =
-      encoder.encode(queue::stored_form_of(message),
-                     {.exchange = message.exchange(),
-                      .routing_key = message.routing_key(),
-                      .first_acquirer = !redelivered,
-                      .delivery_count = failures,
-                      .mqtt_exchange = link.connection().settings().mqtt.exchange,
-                      .client_drops_expired = link.connection().agreement().is_qpid_jms});
+  const wire::EncodedMessage encoded = encoder.encode(
+      queue::stored_form_of(message),
+      {.exchange = message.exchange(),
+       .routing_key = message.routing_key(),
+       .first_acquirer = !attempts.redelivered,
+       .delivery_count = attempts.delivery_count - attempts.plain_returns,
+       .mqtt_exchange = link.connection().settings().mqtt.exchange,
+       .client_drops_expired = link.connection().agreement().is_qpid_jms,
+       .wall_ms =
+           link.connection().agreement().is_qpid_jms ? link.connection().loop().wall_ms() : 0,
+       .acquired_count = attempts.delivery_count});
   const std::uint64_t limit = link.max_message_size();
   if (limit == 0 || encoded.size() <= limit)
     return MessagePieces{encoded.before, encoded.payload, encoded.after};

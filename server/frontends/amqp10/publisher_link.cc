@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "server/frontends/amqp10/session.h"
 #include "server/frontends/amqp10/session_publisher.h"
 #include "server/frontends/amqp10/termini.h"
+#include "server/frontends/amqp10/transactions.h"
 
 namespace leveret::server::amqp10 {
 namespace {
@@ -53,6 +55,8 @@ class PublisherLink final : public IncomingLink {
   void declare_and_publish(const IncomingDelivery& delivery, std::string_view address);
   ErrorResult find_route(const wire::Sections& sections);
   void submit(const IncomingDelivery& delivery, queue::MessageRef message);
+  void add_to_transaction(const IncomingDelivery& delivery, queue::MessageRef message);
+  void check_durability();
   void follow_queues(const std::vector<QueueId>& queues);
   void refuse(const IncomingDelivery& delivery, const protocol::AmqpError& refusal);
 
@@ -62,6 +66,8 @@ class PublisherLink final : public IncomingLink {
   const MonotonicMs attached_at_ = connection().loop().now();
   std::uint64_t reviewed_routes_ = 0;  // their version
   bool has_reached_queue_ = false;
+  bool has_checked_durability_ = false;
+  std::set<QueueId> checked_queues_;  // of an anonymous link
 };
 
 void PublisherLink::start() {
@@ -166,14 +172,16 @@ void PublisherLink::publish_message(const IncomingDelivery& delivery, bool may_d
   if (const ErrorResult refusal =
           incoming.check(stored.properties, delivery.payload.size(), "", &parts))
     return refuse(delivery, *refusal);
-  submit({delivery.id, delivery.settled, {}},
-         queue::Message::create(parts, stored.body, stored.trailer));
+  // Clients leave the default priority out.
+  parts.priority = sections.header.priority.value_or(wire::kDefaultPriority);
+  if (parts.persistent && !has_checked_durability_) check_durability();
+  submit(delivery.with_payload({}), queue::Message::create(parts, stored.body, stored.trailer));
 }
 
 void PublisherLink::declare_and_publish(const IncomingDelivery& delivery,
                                         std::string_view address) {
   const auto copy = std::make_shared<const std::string>(delivery.payload);
-  const IncomingDelivery kept{delivery.id, delivery.settled, *copy};
+  const IncomingDelivery kept = delivery.with_payload(*copy);
   declare_jms_queue(connection(), address, [this, copy, kept](const ErrorResult& error) {
     if (error) return refuse(kept, *error);
     connection().with_permissions(
@@ -182,6 +190,7 @@ void PublisherLink::declare_and_publish(const IncomingDelivery& delivery,
 }
 
 void PublisherLink::submit(const IncomingDelivery& delivery, queue::MessageRef message) {
+  if (delivery.transaction != 0) return add_to_transaction(delivery, std::move(message));
   SessionPublisher& publisher = session().publisher();
   const auto retry = [this, delivery](const queue::MessageRef& same) { submit(delivery, same); };
   if (publisher.incoming().pauses_for_deletion(message, retry)) return;
@@ -195,6 +204,27 @@ void PublisherLink::submit(const IncomingDelivery& delivery, queue::MessageRef m
       [settled = delivery.settled, &publisher](const Submitted& result) {
         if (!settled) publisher.on_submitted(result);
       });
+}
+
+void PublisherLink::add_to_transaction(const IncomingDelivery& delivery,
+                                       queue::MessageRef message) {
+  using Outcome = wire::DeliveryState::Kind;
+  ErrorResult error;
+  const bool is_added =
+      connection().transactions().add(delivery.transaction, session(), std::move(message), &error);
+  if (error) return refuse(delivery, *error);
+  has_reached_queue_ |= is_added && kind_ == Kind::kQueue;
+  settle(delivery, {is_added ? Outcome::kAccepted : Outcome::kReleased});
+}
+
+// Whether a bare name gives a durable queue depends on the client that has used it first.
+void PublisherLink::check_durability() {
+  constexpr std::size_t kCheckedMax = 256;
+  has_checked_durability_ = kind_ != Kind::kAnonymous || checked_queues_.size() == kCheckedMax;
+  if (!route_.exchange.empty()) return;
+  const auto id = client().vhost()->routes->find_queue(route_.routing_key);
+  if (id && (has_checked_durability_ || checked_queues_.insert(*id).second))
+    warn_unless_durable(connection().loop(), *id);
 }
 
 // A publisher is cheapest on the loop of its queues.

@@ -6,6 +6,7 @@
 #include "server/core/clients/store_state.h"
 #include "server/frontends/amqp10/link_kinds.h"
 #include "server/frontends/amqp10/session_publisher.h"
+#include "server/frontends/amqp10/transactions.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::amqp10 {
@@ -75,8 +76,9 @@ bool Session::on_frame(const wire::Value& performative, std::string_view payload
 bool Session::must_follow_publishes(const wire::Value& performative) const {
   using wire::Descriptor;
   const auto publishes = [](const auto& entry) {
-    return entry.second->is_incoming() &&
-           static_cast<const IncomingLink&>(*entry.second).publishes_;
+    if (!entry.second->is_incoming()) return false;
+    const auto& link = static_cast<const IncomingLink&>(*entry.second);
+    return link.publishes_ || link.is_coordinator();
   };
   const Descriptor kind = performative.descriptor();
   if (kind == Descriptor::kEnd) return std::ranges::any_of(links_, publishes);
@@ -105,7 +107,9 @@ void Session::on_attach(const wire::Value& performative) {
     return fail({condition::kInvalidField,
                  fmt::format("the name of a link may have {} bytes at most", kNameBytesMax)});
   }
-  std::shared_ptr<Link> link = make_management_link(*this, attach);
+  std::shared_ptr<Link> link = attach.coordinator && attach.role == wire::Role::kSender
+                                   ? make_coordinator_link(*this, attach)
+                                   : make_management_link(*this, attach);
   if (!link && attach.role == wire::Role::kSender) link = make_publisher_link(*this, attach);
   if (!link) link = make_browser_link(*this, attach);
   if (!link) link = make_consumer_link(*this, attach);
@@ -151,18 +155,17 @@ void Session::on_disposition(const wire::Value& performative) {
   wire::Disposition disposition;
   if (!connection_.decode(performative, &disposition)) return;
   wire::DeliveryState& state = disposition.state;
-  if (state.kind == Kind::kTransactional) return fail(no_transactions_error());
   // The broker settles a publisher's messages first, and keeps nothing of them.
   if (disposition.role == wire::Role::kSender) return;
   const std::uint32_t last = disposition.last.value_or(disposition.first);
   if (last - disposition.first > INT32_MAX)
     return fail({condition::kInvalidField, "a disposition's last delivery precedes its first"});
-  if (state.kind == Kind::kReceived) state.kind = Kind::kNone;
+  if (state.kind == Kind::kReceived || state.kind == Kind::kDeclared) state = {};
   if (!disposition.settled && state.kind == Kind::kNone) return;
   const auto tags = output_.tags_of(disposition.first, last);
   if (!tags) return;
-  apply_outcome(*this, tags->first, tags->second, state);
-  if (disposition.settled) return;
+  apply_outcome(*this, tags->first, tags->second, disposition);
+  if (disposition.settled || state.txn_id) return;
   const auto answer = [this, first = disposition.first, until = disposition.last,
                        kind = state.kind] {
     write(wire::Disposition{wire::Role::kSender, first, until, /*settled=*/true, {kind}});
@@ -301,9 +304,14 @@ void Session::return_messages(Connection::LoopSet* loops, bool is_orderly) {
   if (publisher_) publisher_->incoming().pass_on_counts();
   if (state_ >= State::kReturned) return;
   state_ = State::kReturned;
-  // See ConsumerLink::release().
-  if (is_orderly && !connection_.agreement().is_qpid_jms && !connection_.is_interrupted())
-    consumers_.settle_oldest(/*key=*/0, SettleMail::Kind::kRequeue, loops);
+  if (connection_.has_transactions()) connection_.transactions().forget(*this);
+  if (is_orderly && !connection_.is_interrupted()) {
+    std::set<ConsumerKey> suspects;
+    for (const auto& [handle, link] : links_) {
+      if (!link->is_incoming()) suspects.insert(static_cast<const OutgoingLink&>(*link).suspect());
+    }
+    consumers_.settle_oldest(suspects, SettleMail::Kind::kRequeue, loops);
+  }
   consumers_.return_all(loops, /*blameless=*/is_orderly);
   connection_.note_channel(ChannelId(channel_), /*opened=*/false);
 }
@@ -324,6 +332,7 @@ ChannelState Session::report() {
   ChannelState state;
   if (publisher_) publisher_->incoming().report(&state);
   consumers_.report(&state);
+  if (connection_.has_transactions()) connection_.transactions().report(*this, &state);
   state.created_at = created_at_;
   state.unconfirmed = unconfirmed();
   return state;

@@ -9,6 +9,7 @@
 #include "server/core/clients/client_consumers.h"
 #include "server/frontends/amqp10/connection.h"
 #include "server/frontends/amqp10/link.h"
+#include "server/frontends/amqp10/overdue_deliveries.h"
 #include "server/frontends/amqp10/session_output.h"
 
 namespace leveret::server::amqp10 {
@@ -34,6 +35,7 @@ class Session {
   bool is_active() const { return state_ == State::kActive; }
   ClientConsumers& consumers() { return consumers_; }
   SessionOutput& output() { return output_; }
+  OverdueDeliveries& overdue() { return overdue_; }
   // It is made at the first use.
   SessionPublisher& publisher();
   // By handle. Not all of them are attached.
@@ -98,6 +100,7 @@ class Session {
   const MonotonicMs created_at_;
   ClientConsumers consumers_;
   SessionOutput output_;
+  OverdueDeliveries overdue_{*this};
   std::unique_ptr<SessionPublisher> publisher_;
   std::map<std::uint32_t, std::shared_ptr<Link>> links_;
 };

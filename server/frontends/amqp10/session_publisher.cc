@@ -31,6 +31,19 @@ void SessionPublisher::on_submitted(const Submitted& result) {
   settle(last_seq_, !result.refused, result.returned != nullptr);
 }
 
+void SessionPublisher::commit(Commit work, Callback<bool> then) {
+  ++unconfirmed_;
+  commits_.emplace(++last_commit_, std::move(then));
+  const Published published = incoming_.commit(std::move(work), last_commit_);
+  if (published.outcomes == 0) end_commit(last_commit_, !published.refused);
+}
+
+void SessionPublisher::end_commit(std::uint64_t seq, bool accepted) {
+  --unconfirmed_;
+  commits_.extract(seq).mapped()(accepted);
+  session_.connection().touch_output();
+}
+
 void SessionPublisher::settle(std::uint64_t seq, bool accepted, bool is_returned) {
   Pending& delivery = pending_.settle(seq);
   if (is_returned) delivery.outcome = Kind::kReleased;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 
 #include "server/core/clients/incoming_publish.h"
@@ -23,7 +24,12 @@ class SessionPublisher {
   std::uint64_t number(std::uint32_t handle, std::uint32_t delivery_id,
                        const RoutedPublish& publish);
   void on_submitted(const Submitted& result);
-  void on_outcome(const PublishedMail& mail) { settle(mail.publish_seq, mail.accepted); }
+  // Calls then(accepted) at once or later, unless the session is gone by then.
+  void commit(Commit work, Callback<bool> then);
+  void on_outcome(const PublishedMail& mail) {
+    mail.publish_seq > kCommitSeqs ? end_commit(mail.publish_seq, mail.accepted)
+                                   : settle(mail.publish_seq, mail.accepted);
+  }
   // Consecutive deliveries with the same outcome share a frame, which waits for this call.
   void write_outcomes();
 
@@ -32,6 +38,8 @@ class SessionPublisher {
 
  private:
   using Kind = wire::DeliveryState::Kind;
+  // Commits have numbers above this, and messages below.
+  static constexpr std::uint64_t kCommitSeqs = std::uint64_t{1} << 63;
   struct Pending {
     std::uint32_t handle = 0;
     std::uint32_t delivery_id = 0;
@@ -46,6 +54,7 @@ class SessionPublisher {
 
   void settle(std::uint64_t seq, bool accepted, bool is_returned = false);
   void conclude(const Pending& delivery);
+  void end_commit(std::uint64_t seq, bool accepted);
   void reject(std::uint32_t delivery_id, const PublishRefusal& refusal);
 
   Session& session_;
@@ -54,6 +63,8 @@ class SessionPublisher {
   std::uint64_t last_seq_ = 0;
   std::uint64_t unconfirmed_ = 0;
   Range range_;
+  std::map<std::uint64_t, Callback<bool>> commits_;
+  std::uint64_t last_commit_ = kCommitSeqs;
 };
 
 }  // namespace leveret::server::amqp10
