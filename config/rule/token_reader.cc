@@ -1,3 +1,5 @@
+#include "config/rule/token_reader.h"
+
 #include <algorithm>
 #include <array>
 #include <utility>
