@@ -189,6 +189,7 @@ struct Settings {
   std::vector<IpNetwork> trusted_proxies = {};  // may send a PROXY header; empty: all
   DiscardedSettings discarded = {};
   Amqp10Settings amqp10 = {};
+  std::int64_t drain_ms = 5000;  // how long a planned stop waits for acks
 };
 
 }  // namespace leveret::config

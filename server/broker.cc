@@ -34,13 +34,11 @@
 #include "server/core/durability/lost_and_found.h"
 #include "server/core/durability/running_store.h"
 #include "server/core/events/audit_log.h"
-#include "server/core/queues/balance_check.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/core/queues/loss_register.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/stream_host.h"
-#include "server/core/queues/transient_handover.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/core/retained/retained_store.h"
 #include "server/core/routers/routers.h"
@@ -55,17 +53,12 @@
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
 #include "server/runtime/process/processors.h"
-#include "server/runtime/process/service_notice.h"
 #include "server/services.h"
 #include "server/sockets.h"
 
 namespace leveret::server {
 namespace {
 
-constexpr MonotonicMs kStopPollMs = 20;
-// Clients have this long to answer connection.close at shutdown.
-constexpr int kStopPolls = 150;
-constexpr int kHandoverPolls = 3;
 constexpr std::size_t kLinkLoopsMax = 4;
 
 // One loop carries more than a core's worth of clients; a second one on a machine that also runs
@@ -269,7 +262,7 @@ void Broker::start() {
     control_loop().post([this, error](Loop&) {
       spdlog::critical("definitions can no longer be stored, shutting down: {}", error);
       exit_code_ = 1;
-      if (!loops_.stopping()) request_stop();
+      request_stop();
     });
   });
   // Every queue that there is has taken its messages by then.
@@ -342,44 +335,6 @@ HttpResponse Broker::answer(Service service, const HttpRequest& request) {
   return services_->answer(service, request);
 }
 
-void Broker::stop_for_handover() {
-  control_loop().post([this](Loop&) {
-    hands_over_ = true;
-    if (!loops_.stopping()) request_stop();
-  });
-}
-
-std::uint64_t Broker::handover_limit_bytes() const {
-  constexpr std::uint64_t kDefaultBytesMax = std::uint64_t{256} << 20;
-  const config::Settings& settings = configuration_.settings;
-  // The next leader reads these messages into memory, like the rest of the journal.
-  std::uint64_t limit =
-      std::min(kDefaultBytesMax, plan_memory(settings.limits, available_memory()).journal);
-  if (settings.cluster) limit = settings.cluster->handover_limit_bytes.value_or(limit);
-  // They are written to the log, to the journal, and then perhaps to pages.
-  const auto space = store_->disk().space();
-  return space ? std::min(limit, space->free / 3) : limit;
-}
-
-void Broker::check_handover(const Reply<std::string>& reply) {
-  const std::uint64_t limit = handover_limit_bytes();
-  plan_handover(control_loop(), limit, [limit, reply](Loop& loop, const HandoverPlan& plan) {
-    if (plan.dropped == 0) return reply(loop, "");
-    reply(loop, fmt::format("a handover would drop about {} of {} transient messages: they take "
-                            "{}, but cluster.handover_limit and the free disk space allow {}",
-                            plan.dropped, plan.all.messages, bytes_text(plan.all.bytes),
-                            bytes_text(limit)));
-  });
-}
-
-void Broker::send_clients_away() {
-  const auto error = protocol::make_error(protocol::ReplyCode::kConnectionForced,
-                                          "this node does not lead the cluster any more");
-  for (std::uint16_t i = 0; i < loops_.count(); ++i) {
-    loops_.at(i).post([error](Loop& loop) { connections_of(loop).interrupt_all(error); });
-  }
-}
-
 int Broker::run() {
   // The process of a cluster node has more to watch, and feeds the watchdog itself.
   node_->progress().start(/*feeds_watchdog=*/!in_cluster());
@@ -406,7 +361,8 @@ int Broker::run() {
 // The loops have heard of the failure before, so their publishers get nacks ahead of the close.
 void Broker::on_store_failed() {
   exit_code_.store(1, std::memory_order_release);
-  control_loop().post([this](Loop&) { request_stop(); });
+  control_loop().post(
+      [this](Loop&) { loops_.stopping() ? control_loop().stop() : request_stop(); });
 }
 
 void Broker::on_store_space_changed() {
@@ -513,7 +469,8 @@ void Broker::take_signal(int signal) {
   control_loop().post([this, signal](Loop&) {
     if (signal == SIGHUP) return reloader_->take_signal();
     spdlog::info("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
-    request_stop();
+    if (loops_.stopping()) return control_loop().stop();
+    drain_ ? skip_drain() : begin_drain();
   });
 }
 
@@ -537,58 +494,6 @@ void Broker::apply(const FilePlan& plan) {
   node_->configuration_version.set(configuration_.applied.version);
   log_held_changes(*node_->held_changes.get(), plan.held);
   node_->held_changes.set(plan.held);
-}
-
-void Broker::request_stop() {
-  if (!loops_.begin_stopping()) {
-    control_loop().stop();
-    return;
-  }
-  if (!hands_over_) notify_systemd("STOPPING=1");
-  if (sockets_) sockets_->stop();
-  shovels_->set_running(false);
-  federation_->set_running(false);
-  wait_for_links(hands_over_ ? kHandoverPolls : kStopPolls);
-}
-
-void Broker::wait_for_links(int polls_left) {
-  if ((shovels_->any_ending() || federation_->any_ending()) && polls_left > 0) {
-    control_loop().call_at(control_loop().now() + kStopPollMs,
-                           [this, polls_left](Loop&) { wait_for_links(polls_left - 1); });
-    return;
-  }
-  if (in_cluster())
-    loops_.send_to_all(control_loop(), [](Loop& loop) { queues_of(loop).freeze(); });
-  loops_.send_to_all(control_loop(),
-                     [](Loop& loop) { connections_of(loop).interrupt_all(shutdown_error()); });
-  wait_for_connections(hands_over_ ? kHandoverPolls : kStopPolls);
-}
-
-void Broker::wait_for_connections(int polls_left) {
-  if (control().connections.count() == 0 || polls_left == 0) {
-    shut_down_in_order_ = true;
-    if (!in_cluster() || exit_code_ != 0) return finish_stop();
-    return keep_transient_messages(control_loop(), handover_limit_bytes(),
-                                   [this](Loop&) { finish_stop(); });
-  }
-  control_loop().call_at(control_loop().now() + kStopPollMs,
-                         [this, polls_left](Loop&) { wait_for_connections(polls_left - 1); });
-}
-
-void Broker::finish_stop() {
-  const char* wanted = std::getenv("LEVERET_CHECK_BALANCE");
-  if (wanted == nullptr || std::string_view(wanted) != "1" || exit_code_ != 0 || hands_over_)
-    return control_loop().stop();
-  const auto checked = [this, left = std::make_shared<std::size_t>(loops_.count())](
-                           const std::vector<Imbalance>& found) {
-    for (const Imbalance& it : found) spdlog::error("{}", it.text());
-    // A full disk delays mail, but not post().
-    control_loop().post([left](Loop& loop) {
-      if (--*left == 0) loop.stop();
-    });
-  };
-  for (std::uint16_t i = 0; i < loops_.count(); ++i)
-    loops_.at(i).post([checked](Loop& loop) { check_balance(loop, checked); });
 }
 
 std::vector<std::string> Broker::addresses() const {

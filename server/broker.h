@@ -24,6 +24,7 @@ namespace leveret::server {
 
 class Alarms;
 class CertificateRenewal;
+class ClientDrain;
 class FederationLinks;
 class GuestRule;
 class History;
@@ -59,6 +60,10 @@ struct Replication {
   Reloads* reloads = nullptr;  // of a process that has the ports
   // Of a cluster: whether all nodes have read this node's file since that time. It blocks.
   std::function<bool(std::int64_t wall_ms)> all_have_read_file = {};
+  // Of a cluster, on the control loop: the broker takes no new clients, and it has closed the
+  // others.
+  std::function<void()> on_stopping = {};
+  std::function<void()> on_closed = {};
 };
 
 // The whole daemon: puts the rooms together, owns them and ends them in order.
@@ -85,6 +90,11 @@ class Broker {
   HttpResponse answer(Service service, const HttpRequest& request);
   // As after a signal, but it does not wait for clients that are slow to answer.
   void stop_for_handover();
+  // Goes on with the stop, without waiting for consumers and links.
+  void skip_drain();
+  // Lets the clients of that follower finish their work, and closes them. Call it on the control
+  // loop.
+  void drain_follower(const std::string& node, const Reply<Done>& reply);
   // Answers with a clause that says which transient messages a handover would drop now, or with an
   // empty string. Call it on the control loop.
   void check_handover(const Reply<std::string>& reply);
@@ -119,9 +129,12 @@ class Broker {
   std::vector<LowDisk> low_disks(std::uint64_t free, std::uint64_t limit) const;
   void on_store_space_changed();
   void open_ports();
+  // The steps of a stop, in broker_stop.cc. A failure begins with request_stop().
+  void announce_stop();
+  void begin_drain();
   void request_stop();
-  void wait_for_links(int polls_left);
-  void wait_for_connections(int polls_left);
+  void wait_for_links(MonotonicMs deadline);
+  void close_connections();
   // Checks the balance of all queues first, if the environment asks for that.
   void finish_stop();
   // Any thread.
@@ -134,6 +147,8 @@ class Broker {
   Credentials credentials_;
   std::atomic<int> exit_code_{0};
   std::string alarm_reason_;
+  std::shared_ptr<ClientDrain> drain_;  // null until a stop begins
+  bool skips_waits_ = false;
   bool hands_over_ = false;
   bool shut_down_in_order_ = false;     // and not cut short by a second signal
   bool literal_dots_default_ = true;    // see load_literal_dots()

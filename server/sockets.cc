@@ -289,6 +289,22 @@ void Sockets::stop() {
   }
 }
 
+void Sockets::pause_for_clients() {
+  for (const Group& group : groups_) {
+    if (group.service == Service::kLocal || group.service == Service::kMetrics) continue;
+    for (const auto& listener : group.open) listener->pause();
+  }
+}
+
+std::vector<int> Sockets::descriptors() const {
+  std::vector<int> all;
+  for (const Group& group : groups_) {
+    if (group.service == Service::kLocal || is_stopped_) continue;
+    for (const auto& listener : group.open) all.push_back(listener->descriptor());
+  }
+  return all;
+}
+
 std::vector<BrokerContext::Port> Sockets::ports() const {
   std::vector<BrokerContext::Port> all;
   for (const Group& group : groups_) {

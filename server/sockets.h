@@ -44,6 +44,11 @@ class Sockets {
   void start();
   // The local socket stays to the end, by which `leveretctl shutdown` tells it.
   void stop();
+  // For a process that is about to execute itself again; see inherited_listeners.h.
+  // New clients wait from now on. Metrics and the local socket are still served.
+  void pause_for_clients();
+  // Of the open TCP listeners.
+  std::vector<int> descriptors() const;
 
   std::vector<BrokerContext::Port> ports() const;
   // "127.0.0.1:5672" of each AMQP listener.

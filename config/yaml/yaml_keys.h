@@ -119,6 +119,9 @@ inline constexpr YamlKey kEventsKeys[] = {
 };
 inline constexpr YamlMapping kEvents{"event_exchange", kEventsKeys};
 
+inline constexpr YamlKey kShutdownKeys[] = {{"drain", kNumber}};
+inline constexpr YamlMapping kShutdown{"shutdown", kShutdownKeys};
+
 inline constexpr YamlKey kDiscardedKeys[] = {
     {"max_bytes", kNumber},
     {"max_age", kNumber},
@@ -422,6 +425,7 @@ inline constexpr YamlKey kTopKeys[] = {
     {"websocket", 0, &kWebSocket},
     {"event_exchange", kBoolean, &kEvents},
     {"discarded", kBoolean, &kDiscarded},
+    {"shutdown", 0, &kShutdown},
     {"federation_upstreams", kNamedList, &kLink},
     {"federation_upstream_sets", kNamedList, &kLink},
 };

@@ -170,6 +170,7 @@ void note_cluster(const YamlFields& top, Configuration* result) {
                           "websocket",
                           "event_exchange",
                           "discarded",
+                          "shutdown",
                           "federation_upstreams",
                           "federation_upstream_sets"}) {
     if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());

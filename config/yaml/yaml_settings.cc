@@ -263,6 +263,13 @@ DiscardedSettings read_discarded(const YamlValue& value) {
   return result;
 }
 
+void read_shutdown(const YamlValue& value, Settings* settings) {
+  constexpr std::int64_t kDrainMaxMs = 300'000;
+  const YamlFields fields(value, yaml_keys::kShutdown);
+  if (const auto drain = fields.find("drain"))
+    settings->drain_ms = drain->duration_ms(kDrainMaxMs, 0);
+}
+
 std::vector<IpNetwork> read_trusted_proxies(const YamlValue& value) {
   constexpr const char* kExpected = "IP addresses or networks, such as 10.0.0.0/8";
   std::vector<IpNetwork> networks;
@@ -298,6 +305,8 @@ Settings read_settings(const YamlFields& top) {
   read_protocol_sections(top, &result);
   if (const auto section = top.find("event_exchange"))
     ConfigCheck::attempt([&] { result.event_exchange = read_event_exchange(*section); });
+  if (const auto section = top.find("shutdown"))
+    ConfigCheck::attempt([&] { read_shutdown(*section, &result); });
   if (const auto section = top.find("discarded"))
     ConfigCheck::attempt([&] { result.discarded = read_discarded(*section); });
   if (const auto http = top.find("management")) {

@@ -82,6 +82,8 @@ HttpPlan AdminServer::plan_local(const HttpRequest& request) {
 }
 
 HttpPlan AdminServer::plan_forwarded(const HttpRequest& request) {
+  if (request.target == "/drain")
+    return HttpTask{&broker_work_, "drain", kHttpSmallBody, callbacks_.drain_follower};
   if (request.target == "/reload")
     return HttpTask{&broker_work_, "forwarded", UINT64_MAX, callbacks_.answer_node};
   return HttpTask{is_health_request(request) ? &broker_health_ : &broker_work_, "forwarded",

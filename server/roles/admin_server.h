@@ -26,6 +26,8 @@ class AdminServer {
     Reloads& reloads;
     // In a cluster: see ClusterReload::answer_node().
     std::function<HttpResponse(const HttpRequest&)> answer_node = {};
+    // In a cluster: answers when the clients of the follower that the body names are closed.
+    std::function<HttpResponse(const HttpRequest&)> drain_follower = {};
   };
 
   // `local_key` refers to Sockets::local_key(), which is set before the first request.

@@ -10,10 +10,13 @@
 #include <unistd.h>
 #include <utility>
 
+#include "protocol/base/thread.h"
 #include "server/runtime/loop/call.h"
+#include "server/runtime/net/inherited_listeners.h"
 #include "server/runtime/net/local_socket.h"
 #include "server/runtime/process/log_area.h"
 #include "server/runtime/process/logging.h"
+#include "server/runtime/process/restart.h"
 
 namespace leveret::server {
 
@@ -42,9 +45,11 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
               .stop = [this] { on_ports_loop([this] { shut_down(SIGTERM); }); },
               .ask_broker = std::bind_front(&ClusterProcess::ask_broker, this),
               .reloads = cluster_reload_,
-              .answer_node = std::bind_front(&ClusterReload::answer_node, &cluster_reload_)}) {
+              .answer_node = std::bind_front(&ClusterReload::answer_node, &cluster_reload_),
+              .drain_follower = std::bind_front(&ClusterProcess::drain_follower, this)}) {
   node_.set_digests(configuration_.summary().digests);
   node_.set_disk_limit(Alarms::disk_limit_of(settings_.limits));
+  node_.set_started_at(clock.now_ms() - process_age_ms());
   loops_.set_node_name(settings_.cluster->node);
 }
 
@@ -85,6 +90,7 @@ void ClusterProcess::run() {
             loops_.listen(cluster.listen));
   if (cluster.proxies_clients) sockets_.open_for_clients();
   sockets_.open({Service::kMetrics, Service::kLocal});
+  close_inherited_listeners();
   sockets_.start();
   loops_.start(/*with_relay=*/true);
   const Signals::Receiver receiver(signals_, [this](int signal) {
@@ -146,7 +152,15 @@ Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>
        &node_.lease_until(), std::bind_front(&ClusterProcess::take_snapshot, this)},
       ports,
       &cluster_reload_,
-      std::bind_front(&ClusterReload::all_have_read_file, &cluster_reload_)};
+      std::bind_front(&ClusterReload::all_have_read_file, &cluster_reload_),
+      /*on_stopping=*/
+      [this] {
+        // A client that the relay holds would be lost with this run of the process.
+        call_on(loops_.ports_loop(), [this](Loop&) { sockets_.pause_for_clients(); });
+        lifecycle_.end_serving();
+      },
+      // Followers cut their clients off soon after this.
+      /*on_closed=*/[this] { loops_.env().post([this] { node_.set_serving(false); }); }};
   {
     const TlsFallback fallback(std::move(tls_files));
     own_broker_.emplace(configuration_.current(), configuration_.source(), clock_, replication);
@@ -158,13 +172,15 @@ Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>
 // A majority has the transient messages that the broker has just stored, but the node that was
 // asked for may not be part of it.
 void ClusterProcess::await_successor() {
-  constexpr MonotonicMs kPatienceMs = 5000;
   const std::string name = lifecycle_.successor();
+  // Without a name, the short wait gives the node that has restarted last an equal chance.
+  const MonotonicMs patience_ms = name.empty() ? 300 : 5000;
   const auto lags = [&name](const replication::PeerStatus& peer) {
-    return peer.name == name && peer.reachable && peer.bytes_behind > 0;
+    return (name.empty() ? peer.is_current && peer.votes : peer.name == name) && peer.reachable &&
+           peer.bytes_behind > 0;
   };
-  const MonotonicMs deadline = clock_.now_ms() + kPatienceMs;
-  while (!name.empty() && clock_.now_ms() < deadline && std::ranges::any_of(status().peers, lags))
+  const MonotonicMs deadline = clock_.now_ms() + patience_ms;
+  while (clock_.now_ms() < deadline && std::ranges::any_of(status().peers, lags))
     std::this_thread::sleep_for(std::chrono::milliseconds(2));
 }
 
@@ -278,10 +294,55 @@ void ClusterProcess::shut_down(int signal) {
   notify_systemd("STOPPING=1");
   lifecycle_.request_exit();
   sockets_.stop();
+  if (std::exchange(has_stop_signal_, true)) {
+    if (Broker* broker = broker_) broker->skip_drain();
+    return leave_as_follower();
+  }
   if (begin_handover("")) return;
   // A broker that is starting stops in begin_serving(). In the later phases the end is under way.
   if (lifecycle_.phase() != NodeLifecycle::Phase::kFollowing) return;
   lifecycle_.begin_ending();
+  drain_own_clients();
+}
+
+void ClusterProcess::drain_own_clients() {
+  // For the last confirms and the close.
+  constexpr MonotonicMs kMarginMs = 2000;
+  drains_own_clients_ = true;
+  // This node must not be elected meanwhile.
+  loops_.env().post([this] { node_.prepare_stop([] {}); });
+  Loop& loop = loops_.ports_loop();
+  loop.call_at(loop.now() + configuration_.current().settings.drain_ms + kMarginMs,
+               [this](Loop&) { leave_as_follower(); });
+  // The process ends without destroying this object.
+  start_thread("drain", [this] {
+    HttpRequest request;
+    request.method = "POST";
+    request.target = "/drain";
+    request.body = settings_.cluster->node;
+    try {
+      forwarder_.forward(request);
+    } catch (const std::runtime_error& error) {
+      log_of(LogArea::kCluster)
+          .info("the leader has not answered the request to close this node's clients: {}",
+                error.what());
+    }
+    on_ports_loop([this] { leave_as_follower(); });
+  }).detach();
+}
+
+HttpResponse ClusterProcess::drain_follower(const HttpRequest& request) {
+  Broker* broker = broker_;
+  if (broker == nullptr || request.body.empty()) return HttpResponse(400);
+  await_reply<Done>(broker->loops().control(),
+                    [broker, node = request.body](Loop&, const Reply<Done>& reply) {
+                      broker->drain_follower(node, reply);
+                    });
+  return HttpResponse();
+}
+
+void ClusterProcess::leave_as_follower() {
+  if (!std::exchange(drains_own_clients_, false)) return;
   const auto ready = [this] { on_ports_loop([this] { end_after(0); }); };
   loops_.env().post([this, ready] { node_.prepare_stop(ready); });
 }
@@ -302,11 +363,11 @@ void ClusterProcess::end_after(MonotonicMs delay_ms) {
 
 void ClusterProcess::end() {
   // A hung disk can delay the end of the process, and clients must not queue up meanwhile.
-  sockets_.stop();
+  if (lifecycle_.exits() || !has_broker_stopped_) sockets_.stop();
   signals_.leave_pending();
   int exit_code = lifecycle_.exit_code();
   if (!lifecycle_.exits()) {
-    const std::string failure = configuration_.restart_process(arguments_);
+    const std::string failure = configuration_.restart_process(arguments_, sockets_.descriptors());
     spdlog::critical("cannot restart: {}", failure);
     exit_code = 1;
   }
@@ -364,7 +425,7 @@ std::shared_ptr<backup::Snapshot> ClusterProcess::take_snapshot() {
 
 bool ClusterProcess::begin_handover(const std::string& successor) {
   if (!lifecycle_.begin_handover(successor)) return false;
-  loops_.env().post([this] { node_.set_serving(false); });
+  loops_.env().post([this] { node_.announce_drain(); });
   broker_.load()->stop_for_handover();
   return true;
 }

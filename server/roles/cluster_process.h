@@ -66,6 +66,8 @@ class ClusterProcess {
   void begin_serving();
   void accept_configuration(const config::Configuration& fresh);
   void shut_down(int signal);
+  void drain_own_clients();
+  void leave_as_follower();
   void end_after(MonotonicMs delay_ms);
   [[noreturn]] void end();
 
@@ -73,6 +75,7 @@ class ClusterProcess {
   replication::Status status();
   std::string command(const replication::Command& command);
   std::optional<HttpResponse> ask_broker(Service service, const HttpRequest& request);
+  HttpResponse drain_follower(const HttpRequest& request);
   // Throws BackupError if the files differ from what the log has written.
   std::shared_ptr<backup::Snapshot> take_snapshot();
 
@@ -101,6 +104,9 @@ class ClusterProcess {
       nullptr};  // shows `own_broker_` to other threads once it has started
   std::atomic<bool> has_broker_stopped_{false};
 
+  // Only the loop of the listening ports uses these.
+  bool has_stop_signal_ = false;
+  bool drains_own_clients_ = false;
   // Only the replica's thread uses these.
   Watchdog watchdog_;
   bool has_logged_startup_ = false;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "config/yaml/input_files.h"
+#include "server/runtime/net/inherited_listeners.h"
 #include "server/runtime/process/log_area.h"
 #include "server/runtime/process/logging.h"
 #include "server/runtime/process/restart.h"
@@ -76,7 +77,8 @@ void NodeConfiguration::accept(config::Configuration fresh) {
   preferred_ = std::move(preferred);
 }
 
-std::string NodeConfiguration::restart_process(const std::vector<std::string>& arguments) const {
+std::string NodeConfiguration::restart_process(const std::vector<std::string>& arguments,
+                                               const std::vector<int>& listeners) const {
   Lock lock(mutex_);
   config::InputFiles files = current_.inputs;
   files[kReadAtInput] = std::to_string(current_.as_read.time_ms);
@@ -90,7 +92,8 @@ std::string NodeConfiguration::restart_process(const std::vector<std::string>& a
               source_.file, std::generic_category().message(error));
   }
   flush_log();
-  return execute_anew(arguments, {config::kInputsVariable, inputs});
+  return execute_anew(arguments,
+                      {{config::kInputsVariable, {inputs}}, {kListenersVariable, listeners}});
 }
 
 }  // namespace leveret::server

@@ -37,7 +37,8 @@ class NodeConfiguration {
   void accept(config::Configuration fresh);
   // Executes the program again with the accepted file contents, because the files themselves may be
   // invalid or half edited by now. Returns only if that fails, with the reason.
-  std::string restart_process(const std::vector<std::string>& arguments) const;
+  std::string restart_process(const std::vector<std::string>& arguments,
+                              const std::vector<int>& listeners) const;
 
  private:
   const ConfigurationSource source_;

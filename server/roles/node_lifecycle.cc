@@ -54,9 +54,14 @@ bool NodeLifecycle::begin_serving() {
 bool NodeLifecycle::begin_handover(const std::string& successor) {
   const Lock lock(mutex_);
   if (phase_ != Phase::kServing) return false;
-  phase_ = Phase::kHandingOver;
+  phase_ = Phase::kDraining;
   successor_ = successor;
   return true;
+}
+
+void NodeLifecycle::end_serving() {
+  const Lock lock(mutex_);
+  phase_ = std::max(phase_, Phase::kHandingOver);
 }
 
 void NodeLifecycle::broker_stopped(int exit_code) {

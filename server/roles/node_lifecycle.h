@@ -21,12 +21,16 @@ class NodeLifecycle {
     kFollowing,       // There is no broker, and clients are relayed to the leader.
     kStartingBroker,  // The node was elected, and the broker is reading its files.
     kServing,         // The broker accepts clients.
+    kDraining,        // It still does, but only lets them finish their work.
     kHandingOver,     // The broker is stopping or has stopped, and another node takes over.
     kEnding,          // The process is about to restart or to exit.
   };
 
   Phase phase() const;
-  bool is_serving() const { return phase() == Phase::kServing; }
+  bool is_serving() const {
+    const Phase now = phase();
+    return now == Phase::kServing || now == Phase::kDraining;
+  }
   // True if the process exits at its end. Otherwise it restarts itself as a follower.
   bool exits() const;
   int exit_code() const;
@@ -42,10 +46,12 @@ class NodeLifecycle {
   std::shared_ptr<cluster::ClusterDisk> await_election();
   // Enters kServing. Returns false instead if the process is ending or an exit was requested.
   bool begin_serving();
-  // Goes from kServing to kHandingOver. Returns false in any other phase, so that only one caller
+  // Goes from kServing to kDraining. Returns false in any other phase, so that only one caller
   // stops the broker.
   bool begin_handover(const std::string& successor);
-  // Enters kHandingOver, unless the process is ending. A code other than 0 requests an exit.
+  // These two enter kHandingOver, unless the process is ending.
+  void end_serving();
+  // A code other than 0 requests an exit.
   void broker_stopped(int exit_code);
   void begin_ending();
 

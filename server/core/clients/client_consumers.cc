@@ -87,15 +87,19 @@ void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consume
   // Empty: the queue was about to be deleted, and may still be there.
   using Result = std::optional<ConsumeResult>;
   const bool is_local = queue.id().loop == connection_.loop().index() && !consumer.only_takes_mail;
+  consumer.is_stopped = connection_.is_draining();
   const auto question =
-      [wanted = static_cast<const Consumer&>(consumer), receiver = is_local ? &consumer : nullptr,
-       global_prefetch, home = &connection_.loop().loops().at(queue.id().loop),
+      [is_stopped = consumer.is_stopped, wanted = static_cast<const Consumer&>(consumer),
+       receiver = is_local ? &consumer : nullptr, global_prefetch,
+       home = &connection_.loop().loops().at(queue.id().loop),
        no_queue = config::no_queue_error(queue.name(), connection_.client().vhost_name())](
           QueueHost* host, const auto& reply) {
         if (host == nullptr) return reply(ConsumeResult{no_queue, {}, 0});
         if (host->is_leaving()) return host->when_decided([reply] { reply(std::nullopt); });
         ConsumeResult started = host->consume(wanted, receiver, global_prefetch);
         started.is_auto_delete = host->identity().auto_delete;
+        started.is_exclusive = host->identity().exclusive_owner != ConnectionId();
+        if (is_stopped && !started.error) host->pause(started.id, kPausedByStop);
         report_first_consumer(*home, *host);
         reply(started);
       };
@@ -109,6 +113,7 @@ void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consume
     }
     consumer.id = result->id;
     consumer.has_auto_delete_queue = result->is_auto_delete;
+    consumer.has_exclusive_queue = result->is_exclusive;
     emit(LifecycleEvent::Kind::kConsumerCreated, consumer);
     set_ack_timeout(consumer.key, result->ack_timeout_ms);
     then(std::nullopt);
@@ -175,6 +180,13 @@ void ClientConsumers::set_paused(const ClientConsumer& consumer, bool paused) co
   });
 }
 
+void ClientConsumers::set_stopped(ClientConsumer& consumer, bool stopped) const {
+  if (consumer.id == ConsumerId() || std::exchange(consumer.is_stopped, stopped) == stopped) return;
+  tell_queue(connection_.loop(), consumer.queue, [stopped, id = consumer.id](QueueHost& host) {
+    stopped ? host.pause(id, kPausedByStop) : host.resume(id, kPausedByStop);
+  });
+}
+
 void ClientConsumers::grant_credit(const ClientConsumer& consumer, const CreditGrant& grant) const {
   connection_.loop().tell(consumer.queue.loop, GrantMail{consumer.queue, consumer.id, grant});
 }
@@ -225,6 +237,12 @@ void ClientConsumers::pass_on(const ClientConsumer& consumer, MessageSeq seq, st
   connection_.loop().send(consumer.queue.loop, Task(give_back));
 }
 
+bool ClientConsumers::connection_holds_nothing() const {
+  return std::ranges::all_of(connection_.channel_list(), [](const ListedChannel& it) {
+    return static_cast<const ClientConsumers&>(it).holds_nothing();
+  });
+}
+
 bool ClientConsumers::may_get(std::size_t held) {
   if (!paging_of(connection_.loop()).holds_deliveries() || held * got_bytes_ < kUnackedAlways)
     return true;
@@ -241,6 +259,12 @@ bool ClientConsumers::may_get(std::size_t held) {
 
 void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
                           Callback<GetResult> then) {
+  // In a planned stop, a client gets no new job. The answer "empty" would be wrong, so it waits for
+  // the close. A client in the middle of its work may need the message to finish.
+  if (connection_.is_draining() && connection_holds_nothing() &&
+      std::ranges::count(connection_.recent_requests().all(), queue.name(),
+                         &RecentRequests::Request::reply_to) == 0)
+    return connection_.hold_input(Pause::kRefused);
   // An answer that waited for memory would keep the acknowledgements behind it from being read.
   if (!terms.no_ack && !may_get(terms.held)) return then({});
   struct Answer : GetResult {

@@ -30,6 +30,8 @@ struct ClientConsumer : ConsumerState, Receiver {
 
   bool only_takes_mail = false;  // even from a queue on the same loop
   bool has_auto_delete_queue = false;
+  bool has_exclusive_queue = false;
+  bool is_stopped = false;                         // see kPausedByStop
   bool is_limited = true;                          // by limits.consumers_per_channel
   std::optional<std::int64_t> own_ack_timeout_ms;  // empty: the queue's timeout applies
 };
@@ -44,14 +46,16 @@ struct GetResult {
 // their limits and timeouts, and emits their events. Callbacks run as those of ClientContext do.
 //
 // Used on the connection's loop. Connection::consumers_of() must find it.
-class ClientConsumers {
+class ClientConsumers : public ListedChannel {
  public:
   using Entry = UnackedDeliveries::Entry;
   using Entries = std::vector<Entry>;
   using Kind = SettleMail::Kind;
 
   ClientConsumers(Connection& connection, ChannelId channel, std::uint32_t generation = 0)
-      : connection_(connection), channel_(channel), generation_(generation) {}
+      : connection_(connection), channel_(channel), generation_(generation) {
+    connection.channel_list().push_back(*this);
+  }
 
   ChannelAddress address() const {
     return {connection_.id(), connection_.loop().index(), channel_, generation_};
@@ -81,6 +85,8 @@ class ClientConsumers {
   void remove(ConsumerKey key);
   // For a limit that the protocol applies to several consumers together.
   void set_paused(const ClientConsumer& consumer, bool paused) const;
+  // For a planned stop.
+  void set_stopped(ClientConsumer& consumer, bool stopped) const;
   // For a started consumer with terms.grants_credit. Deliveries and answers come after the call.
   void grant_credit(const ClientConsumer& consumer, const CreditGrant& grant) const;
   // `queue_timeout_ms`: see QueueHost::ack_timeout_ms().
@@ -181,6 +187,7 @@ class ClientConsumers {
   void emit(LifecycleEvent::Kind kind, const ClientConsumer& consumer) const;
   void note_rejections(Kind kind, const Entries& entries) const;
   bool may_get(std::size_t held);
+  bool connection_holds_nothing() const;
   // A negative timeout stands for the broker's default. Returns the timeout that applies.
   std::int64_t watch(ConsumerKey key, const QueueId& queue, AckWatch terms);
   void check_within(MonotonicMs time);

@@ -11,11 +11,14 @@
 #include <utility>
 #include <vector>
 
+#include <boost/intrusive/list.hpp>
+
 #include "server/core/auth/login.h"
 #include "server/core/auth/service_outage.h"
 #include "server/core/clients/access_monitor.h"
 #include "server/core/clients/client_context.h"
 #include "server/core/clients/loop_connections.h"
+#include "server/core/clients/recent_requests.h"
 #include "server/core/counters/client_memory.h"
 #include "server/core/events/lifecycle_events.h"
 #include "server/runtime/loop/ask.h"
@@ -50,6 +53,13 @@ struct PermissionRetry {
   MonotonicMs patience_ms = 1000;
   Pause pause = Pause::kPermission;  // kNone: requests are handled meanwhile
 };
+
+// Each ClientConsumers is in the list of its connection for as long as it lives.
+struct ListedChannel
+    : boost::intrusive::list_base_hook<boost::intrusive::link_mode<boost::intrusive::auto_unlink>> {
+};
+using ChannelList =
+    boost::intrusive::list<ListedChannel, boost::intrusive::constant_time_size<false>>;
 
 // One client of the broker, whatever its protocol. Its requests are handled in order: while it
 // waits for the answer of another loop or a worker, it handles no further one. A protocol that has
@@ -121,6 +131,20 @@ class Connection : public std::enable_shared_from_this<Connection> {
   virtual std::vector<ConsumerState> consumers() const { return {}; }
   // Null: there is no such channel.
   virtual ClientConsumers* consumers_of(const ChannelAddress& /*channel*/) { return nullptr; }
+
+  // For a planned stop; see client_drain.h.
+  ChannelList& channel_list() { return channel_list_; }
+  RecentRequests& recent_requests() { return recent_requests_; }
+  void begin_drain() { is_draining_ = true; }
+  // New consumers then start paused.
+  bool is_draining() const {
+    return kind_ == ConnectionKind::kClient &&
+           (is_draining_ || connections_of(*loop_).drains_all());
+  }
+  // Whether a publish or a commit has not had its outcome yet.
+  virtual bool has_publishes_under_way() const { return false; }
+  // Output that has not reached the peer. This costs a system call.
+  virtual std::uint64_t undelivered_bytes() const { return 0; }
 
   // What queues and other connections send.
 
@@ -252,6 +276,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Phase phase_ = Phase::kHandshake;
   std::uint8_t pauses_ = 0;
   bool interrupted_ = false;
+  bool is_draining_ = false;
+  ChannelList channel_list_;
+  RecentRequests recent_requests_;
   const std::shared_ptr<const RuntimeSettings> settings_;
   ClientContext client_{*this, id_};
   AccessMonitor access_monitor_{*this};

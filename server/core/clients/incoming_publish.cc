@@ -55,6 +55,7 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
   repeatable_ = true;
   require_all_ = false;
   mqtt_topic_.clear();
+  reply_to_.clear();
   starts_gather_ = false;
   *parts = {exchange_, routing_key_, properties, body_size};
   if (changes_messages_) [[unlikely]]
@@ -202,6 +203,7 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
     }
     headers_.assign(properties.headers->bytes());
   }
+  if (properties.reply_to) reply_to_ = *properties.reply_to;
   if (properties.reply_to && *properties.reply_to == kReplyTo) {
     if (reply_address.empty())
       return config::precondition_error("fast reply consumer does not exist");
@@ -370,6 +372,8 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
     publish->changes_exchange = true;
   }
   count(queues.size());
+  if (!reply_to_.empty() && !queues.empty())
+    connection_.recent_requests().note(reply_to_, queues.front());
   if (queues.empty() && !publish->replied) [[unlikely]] {
     publish->mandatory &= terms_.returns_duplicates || !routed_.duplicate;
     ++counts_[publish->mandatory ? Count::kReturned : Count::kDropped];

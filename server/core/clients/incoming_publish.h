@@ -229,6 +229,7 @@ class IncomingPublish {
   std::string properties_;  // only if they had to be rewritten
   std::string stamped_properties_;
   std::string headers_;
+  std::string reply_to_;
   std::string mqtt_topic_;  // from the headers; the route depends on it
   std::vector<std::string> extra_keys_;
   bool mandatory_ = false;

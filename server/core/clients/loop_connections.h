@@ -58,6 +58,10 @@ class LoopConnections {
   // Why publishers are blocked; empty: they are not.
   void set_alarm(const std::string& reason);
 
+  // See Connection::is_draining().
+  void drain_all() { drains_all_ = true; }
+  bool drains_all() const { return drains_all_; }
+
   // For the connections.
 
   const std::string& alarm() const { return alarm_; }
@@ -94,6 +98,7 @@ class LoopConnections {
   PublishAccounts accounts_;
   ConnectionCounters counters_;
   std::string alarm_;
+  bool drains_all_ = false;
   MonotonicMs memory_alarm_ms_ = 0;
   MonotonicMs tick_due_ = 0;  // 0: there was no tick yet
   boost::unordered_flat_map<ConnectionId, std::shared_ptr<Connection>, std::hash<ConnectionId>>

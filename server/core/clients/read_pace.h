@@ -93,8 +93,9 @@ class ReadPace {
     // Batched reads would let the publisher run further ahead of lagging consumers.
     if (pipelined_for_ > 0 && lag == Lag::kNone) note_unhurried();
   }
+  bool awaits_outcomes() const { return unconfirmed_ > 0; }
   void note_outcome() {
-    // The settlements of a transaction have outcomes too.
+    // After a failure of the store, an outcome comes before it is counted.
     if (unconfirmed_ > 0) --unconfirmed_;
   }
   // In addition to count(): the publish is worth batching at a lower rate.

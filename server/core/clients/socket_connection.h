@@ -49,6 +49,10 @@ class SocketConnection : public Connection {
   void on_alarm_changed() override;
   void on_published(const PublishedMail& mail) final;
   bool on_delivery(const DeliverMail& mail) final;
+  bool has_publishes_under_way() const final {
+    return in_flight_bytes_ > 0 || reader_.pace().awaits_outcomes();
+  }
+  std::uint64_t undelivered_bytes() const final;
 
   // Closes the socket and ends the connection. `reason` is for the log.
   void end(const char* reason);

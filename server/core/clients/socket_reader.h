@@ -18,6 +18,7 @@ class SocketReader {
       : connection_(connection), transport_(transport), pace_(batch_interval) {}
 
   ReadPace& pace() { return pace_; }
+  const ReadPace& pace() const { return pace_; }
   SocketInput& input() { return input_; }
 
   // Asks for the next read, if the connection accepts input. The read happens in a later call.

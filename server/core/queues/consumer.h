@@ -19,6 +19,7 @@ enum PauseReason : std::uint8_t {
   kPausedByPrefetch = 2,  // Its channel is at the global prefetch limit, or its window is shut.
   kPausedByWindow = 4,    // Too many bytes are in flight to its loop.
   kPausedByMemory = 8,    // Memory is low, and the consumer has many unacked bytes.
+  kPausedByStop = 16,     // Its connection is about to be closed in a planned stop.
 };
 
 // A client as trace messages name it.
@@ -50,6 +51,7 @@ struct ConsumeResult {
   ConsumerId id;
   std::int64_t ack_timeout_ms = 0;  // See QueueHost::ack_timeout_ms().
   bool is_auto_delete = false;
+  bool is_exclusive = false;
 };
 
 }  // namespace leveret::server

@@ -1,6 +1,7 @@
 #include "server/ha/cluster/membership.h"
 
 #include <fmt/format.h>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -31,8 +32,14 @@ bool is_up_to_date(const NodeContext& node, const Member& member) {
 const Member* find_successor(const NodeContext& node, const std::string& name) {
   const Consensus& consensus = *node.consensus;
   const auto rank = [&](const Member& member) {
-    return std::pair(!has_disk_alarm(node, node.peers.last_of(member.id)->status),
-                     consensus.matched(member.id));
+    const Peer& peer = *node.peers.last_of(member.id);
+    // In a rolling restart, the node that was started last will not stop again.
+    const MonotonicMs started_at =
+        peer.status.uptime_ms == 0
+            ? INT64_MIN
+            : peer.status_at -
+                  static_cast<MonotonicMs>(peer.status.uptime_ms % (std::uint64_t{1} << 48));
+    return std::tuple(!has_disk_alarm(node, peer.status), consensus.matched(member.id), started_at);
   };
   const Member* best = nullptr;
   for (const Member& member : consensus.members().all) {

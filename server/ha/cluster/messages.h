@@ -88,6 +88,7 @@ struct StatusHeartbeat {
     visit.added(self.store_format);
     visit.added(self.guards_space, self.is_full, self.recoveries, self.foreign);
     visit.added(self.readable_format, self.needed_format);
+    visit.added(self.uptime_ms, self.is_draining);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -137,6 +138,9 @@ struct StatusHeartbeat {
 
   std::uint32_t readable_format = 1;  // as `store_format`, for the sender alone
   std::uint32_t needed_format = 1;    // see Disk::note_format()
+
+  std::uint64_t uptime_ms = 0;  // of the sender's process; 0: it is not known
+  bool is_draining = false;     // the sender still serves, but is about to hand over
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

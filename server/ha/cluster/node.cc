@@ -171,6 +171,8 @@ void Node::describe_role(StatusHeartbeat* own) const {
   own->is_eligible = is_eligible();
   own->is_serving = consensus() && leadership_ && leadership_->is_serving();
   own->is_leaving = is_stopping_;
+  own->is_draining = is_draining_ && own->is_serving;
+  if (started_at_) own->uptime_ms = static_cast<std::uint64_t>(context_.now() - *started_at_) + 1;
   own->fetches_files = catch_up.is_active() || !replica().exists() || replica().is_incomplete();
   own->is_full = is_full();
   own->needs_after =
@@ -355,7 +357,13 @@ void Node::hand_over(const std::string& name, const std::string& why) {
   if (leadership_) leadership_->hand_over(name, why);
 }
 
+void Node::announce_drain() {
+  is_draining_ = true;
+  if (!is_suspended_) exchange_.send();
+}
+
 void Node::prepare_stop(std::function<void()> ready) {
+  stop_waited_ms_ = 0;
   is_stopping_ = true;
   ready_to_stop_ = std::move(ready);
   if (!is_suspended_) exchange_.send();
@@ -368,6 +376,7 @@ void Node::tick_before_stop() {
   stop_waited_ms_ += kTickMs;
   const Peer* leader = context_.leader_peer();
   if (leader != nullptr && !leader->status.is_leaving) {
+    if (leader->status.is_draining) stop_waited_ms_ = 0;
     const MonotonicMs patience_ms =
         std::max(kPatienceMs, 2 * context_.settings.election_timeout_ms);
     if (stop_waited_ms_ < (leader->status.is_serving ? kSignalSpreadMs : patience_ms)) return;

@@ -65,6 +65,10 @@ class Node {
   // tick(). A leader that stops at the same time still needs a majority to store its transient
   // messages, so ready() waits for that leader, for a limited time.
   void prepare_stop(std::function<void()> ready);
+  // Asks stopping followers to stay until this leader has handed over.
+  void announce_drain();
+  // When the process was started. A handover prefers the node that was started last.
+  void set_started_at(MonotonicMs time) { started_at_ = time; }
   // Ends this node's part in the consensus. done() runs when the files hold every entry that the
   // node knows to be committed.
   void stop(std::function<void()> done);
@@ -121,6 +125,8 @@ class Node {
   // nothing and ignores ticks meanwhile.
   bool is_suspended_ = false;
   bool is_stopping_ = false;
+  bool is_draining_ = false;
+  std::optional<MonotonicMs> started_at_;
   std::function<void()> ready_to_stop_;
   // Counted in ticks, because a paused process has not read the leader's messages yet.
   MonotonicMs stop_waited_ms_ = 0;

@@ -50,6 +50,7 @@ void Relay::set_leader(const std::string& address) {
   loop_.assert_home();
   if (std::exchange(leader_, address) == address) return;
   dial_at_ = 0;
+  leader_changed_at_ = loop_.now();
   for (auto& [id, pair] : pairs_) {
     if (pair.phase == Pair::Phase::kDialing) wait_for_turn(id, pair);
     if (pair.phase != Pair::Phase::kSplicing) continue;
@@ -137,7 +138,7 @@ bool Relay::splice(ConnectionId id, Pair& pair) {
   if (down == CopyResult::kSourceEnded) return false;
   if (down == CopyResult::kOpen) {
     const CopyResult up = copy_bytes(*pair.client, pair.to_leader, *pair.leader);
-    if (up != CopyResult::kSourceEnded) return up == CopyResult::kOpen;
+    if (up != CopyResult::kSourceEnded) return up == CopyResult::kOpen || !pair.to_client.empty();
   } else {
     // The client has gone, but the leader still gets what has arrived from it.
     while (read_for_relay(pair.to_leader, *pair.client).bytes > 0) continue;
@@ -214,6 +215,12 @@ void Relay::check_deadlines() {
       if (pair.phase == Pair::Phase::kDialing && loop_.now() >= pair.dialed_at + kHoldMs)
         wait_for_turn(id, pair);
       set_deadline(id, pair, opened_at_ + kHoldMs);
+      continue;
+    }
+    // A slow client still gets what the former leader has sent. It may not use acks.
+    if (pair.phase == Pair::Phase::kSplicing && !pair.to_client.empty() &&
+        loop_.now() < leader_changed_at_ + kTunnelClosingMs) {
+      set_deadline(id, pair, loop_.now() + kHandoverGraceMs);
       continue;
     }
     if (waits) ++unserved;

@@ -78,6 +78,7 @@ class Relay {
   std::set<std::pair<MonotonicMs, ConnectionId>> deadlines_;
   MonotonicMs dial_at_ = 0;    // a failed attempt pauses all dialing until then
   MonotonicMs opened_at_ = 0;  // when the last tunnel was opened
+  MonotonicMs leader_changed_at_ = 0;
   bool checks_soon_ = false;
 };
 

@@ -13,6 +13,7 @@ class TunnelEnds::End final : public Transport {
   End(std::shared_ptr<TunnelEnds> all, std::unique_ptr<Transport> link,
       const TunnelRequest& request)
       : all_(std::move(all)), link_(std::move(link)), node_(request.node), client_(request.client) {
+    client_.relaying_node = node_;
     if (!request.tls.protocol.empty()) client_.tls = std::make_shared<TlsInfo>(request.tls);
   }
   End(const End&) = delete;

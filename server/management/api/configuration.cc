@@ -158,6 +158,7 @@ HttpResponse get_configuration(Call& call) {
             .field("max_age", kept.max_age_ms == 0 ? "unlimited" : with_ms(kept.max_age_ms));
       });
     }
+    out.object("shutdown", [&] { out.field("drain", with_ms(now->drain_ms)); });
     write_access(out, *now);
     write_protocols(out, *now);
   });

@@ -14,6 +14,7 @@
 
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/loop/reactor.h"
+#include "server/runtime/net/inherited_listeners.h"
 #include "server/runtime/net/listen_address.h"
 
 namespace leveret::server {
@@ -113,13 +114,17 @@ Listener::Listener(Loop& loop, const OnAccept& on_accept, const config::Listener
                    const tcp::endpoint& endpoint, Families families)
     : on_accept_(on_accept), loop_(loop), acceptor_(loop.reactor().io()) {
   try {
-    acceptor_.open(endpoint.protocol());
-    acceptor_.set_option(tcp::acceptor::reuse_address(true));
-    if (endpoint.address().is_v6()) {
-      acceptor_.set_option(boost::asio::ip::v6_only(families == Families::kOwn));
+    if (const int inherited = take_inherited_listener(endpoint); inherited >= 0) {
+      acceptor_.assign(endpoint.protocol(), inherited);
+    } else {
+      acceptor_.open(endpoint.protocol());
+      acceptor_.set_option(tcp::acceptor::reuse_address(true));
+      if (endpoint.address().is_v6()) {
+        acceptor_.set_option(boost::asio::ip::v6_only(families == Families::kOwn));
+      }
+      acceptor_.bind(endpoint);
+      acceptor_.listen(kBacklog);
     }
-    acceptor_.bind(endpoint);
-    acceptor_.listen(kBacklog);
     acceptor_.non_blocking(true);
     address_ = address_text(acceptor_.local_endpoint());
     where_ = {endpoint.address().to_string(), acceptor_.local_endpoint().port(), wanted.tls,
@@ -151,7 +156,7 @@ void Listener::stop() {
 
 void Listener::wait() {
   acceptor_.async_wait(tcp::acceptor::wait_read, [this](const boost::system::error_code& error) {
-    if (!error && acceptor_.is_open()) accept();
+    if (!error && acceptor_.is_open() && !is_paused_) accept();
   });
 }
 

@@ -40,6 +40,10 @@ class Listener {
 
   void start();
   void stop();
+  // From now on, new clients wait in the backlog.
+  void pause() { is_paused_ = true; }
+  // -1 after stop().
+  int descriptor() { return acceptor_.native_handle(); }
   // With the port the kernel chose, if it did.
   const std::string& address() const { return address_; }
   std::uint16_t port() const { return where_.port; }
@@ -57,6 +61,7 @@ class Listener {
   DeadlineTimer retry_{loop_, [this] { wait(); }};
   std::string address_;
   config::Listener where_;
+  bool is_paused_ = false;
 };
 
 // Opens all that are wanted, each on all addresses that it stands for (see listen_addresses()), on

@@ -23,7 +23,8 @@ struct Peer {
   bool is_loopback = false;
   std::shared_ptr<const TlsInfo> tls;  // null without TLS
   bool websocket = false;
-  bool is_foreign_page = false;  // a web page that was not loaded from this host
+  bool is_foreign_page = false;    // a web page that was not loaded from this host
+  std::string relaying_node = {};  // the follower through which it has come, if any
 
   // "127.0.0.1:40000 -> 127.0.0.1:5672", as RabbitMQ names connections.
   std::string name() const {

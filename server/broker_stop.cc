@@ -1,0 +1,147 @@
+#include <algorithm>
+#include <cstdlib>
+#include <spdlog/spdlog.h>
+
+#include "server/broker.h"
+#include "server/core/clients/client_drain.h"
+#include "server/core/clients/loop_connections.h"
+#include "server/core/control/control.h"
+#include "server/core/queues/balance_check.h"
+#include "server/core/queues/home_queues.h"
+#include "server/core/queues/transient_handover.h"
+#include "server/links/federation/federation_links.h"
+#include "server/management/ui/texts.h"
+#include "server/runtime/process/memory.h"
+#include "server/runtime/process/memory_plan.h"
+#include "server/runtime/process/service_notice.h"
+#include "server/sockets.h"
+
+namespace leveret::server {
+
+namespace {
+
+// With the default drain and the wait for confirms, these stay below Docker's ten seconds.
+constexpr MonotonicMs kLinksStopMs = 2500;
+// Clients have this long to answer connection.close. During a handover, all others wait for them.
+constexpr MonotonicMs kCloseAnswerMs = 500;
+constexpr MonotonicMs kHandoverCloseAnswerMs = 100;
+
+}  // namespace
+
+void Broker::stop_for_handover() {
+  control_loop().post([this](Loop&) {
+    hands_over_ = true;
+    begin_drain();
+  });
+}
+
+void Broker::skip_drain() {
+  control_loop().post([this](Loop&) {
+    skips_waits_ = true;
+    request_stop();
+  });
+}
+
+void Broker::drain_follower(const std::string& node, const Reply<Done>& reply) {
+  const auto drain = std::make_shared<ClientDrain>(control_loop(), node);
+  drain->finish_jobs(configuration_.settings.drain_ms, [this, &steps = *drain, reply] {
+    steps.finish_publishes([this, &steps, reply] {
+      steps.close(kCloseAnswerMs, [this, reply] { reply(control_loop(), {}); });
+    });
+  });
+}
+
+std::uint64_t Broker::handover_limit_bytes() const {
+  constexpr std::uint64_t kDefaultBytesMax = std::uint64_t{256} << 20;
+  const config::Settings& settings = configuration_.settings;
+  // The next leader reads these messages into memory, like the rest of the journal.
+  std::uint64_t limit =
+      std::min(kDefaultBytesMax, plan_memory(settings.limits, available_memory()).journal);
+  if (settings.cluster) limit = settings.cluster->handover_limit_bytes.value_or(limit);
+  // They are written to the log, to the journal, and then perhaps to pages.
+  const auto space = store_->disk().space();
+  return space ? std::min(limit, space->free / 3) : limit;
+}
+
+void Broker::check_handover(const Reply<std::string>& reply) {
+  const std::uint64_t limit = handover_limit_bytes();
+  plan_handover(control_loop(), limit, [limit, reply](Loop& loop, const HandoverPlan& plan) {
+    if (plan.dropped == 0) return reply(loop, "");
+    reply(loop, fmt::format("a handover would drop about {} of {} transient messages: they take "
+                            "{}, but cluster.handover_limit and the free disk space allow {}",
+                            plan.dropped, plan.all.messages, bytes_text(plan.all.bytes),
+                            bytes_text(limit)));
+  });
+}
+
+void Broker::send_clients_away() {
+  const auto error = protocol::make_error(protocol::ReplyCode::kConnectionForced,
+                                          "this node does not lead the cluster any more");
+  for (std::uint16_t i = 0; i < loops_.count(); ++i) {
+    loops_.at(i).post([error](Loop& loop) { connections_of(loop).interrupt_all(error); });
+  }
+}
+
+void Broker::announce_stop() {
+  if (drain_) return;
+  drain_ = std::make_shared<ClientDrain>(control_loop(), std::nullopt);
+  if (!hands_over_) notify_systemd("STOPPING=1");
+  if (sockets_) sockets_->stop();
+}
+
+void Broker::begin_drain() {
+  if (drain_) return;
+  announce_stop();
+  drain_->finish_jobs(configuration_.settings.drain_ms, [this] { request_stop(); });
+}
+
+void Broker::request_stop() {
+  if (loops_.stopping()) return;
+  announce_stop();
+  if (replication_.on_stopping) replication_.on_stopping();
+  loops_.begin_stopping();
+  shovels_->set_running(false);
+  federation_->set_running(false);
+  wait_for_links(control_loop().now() + kLinksStopMs);
+}
+
+void Broker::wait_for_links(MonotonicMs deadline) {
+  constexpr MonotonicMs kPollMs = 10;
+  const MonotonicMs now = control_loop().now();
+  if ((shovels_->any_ending() || federation_->any_ending()) && now < deadline && !skips_waits_) {
+    control_loop().call_at(now + kPollMs, [this, deadline](Loop&) { wait_for_links(deadline); });
+    return;
+  }
+  if (exit_code_ != 0) return close_connections();
+  drain_->finish_publishes([this] { close_connections(); });
+}
+
+void Broker::close_connections() {
+  if (in_cluster())
+    loops_.send_to_all(control_loop(), [](Loop& loop) { queues_of(loop).freeze(); });
+  drain_->close(hands_over_ ? kHandoverCloseAnswerMs : kCloseAnswerMs, [this] {
+    shut_down_in_order_ = true;
+    if (replication_.on_closed) replication_.on_closed();
+    if (!in_cluster() || exit_code_ != 0) return finish_stop();
+    keep_transient_messages(control_loop(), handover_limit_bytes(),
+                            [this](Loop&) { finish_stop(); });
+  });
+}
+
+void Broker::finish_stop() {
+  const char* wanted = std::getenv("LEVERET_CHECK_BALANCE");
+  if (wanted == nullptr || std::string_view(wanted) != "1" || exit_code_ != 0 || hands_over_)
+    return control_loop().stop();
+  const auto checked = [this, left = std::make_shared<std::size_t>(loops_.count())](
+                           const std::vector<Imbalance>& found) {
+    for (const Imbalance& it : found) spdlog::error("{}", it.text());
+    // A full disk delays mail, but not post().
+    control_loop().post([left](Loop& loop) {
+      if (--*left == 0) loop.stop();
+    });
+  };
+  for (std::uint16_t i = 0; i < loops_.count(); ++i)
+    loops_.at(i).post([checked](Loop& loop) { check_balance(loop, checked); });
+}
+
+}  // namespace leveret::server
