@@ -26,6 +26,7 @@
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/rule_format.h"
 #include "server/core/control/rule_warnings.h"
+#include "server/core/control/shovel_queues.h"
 #include "server/core/control/tails.h"
 #include "server/core/control/topic_subscriptions.h"
 #include "server/core/control/waiting_queues.h"
@@ -248,7 +249,8 @@ void Broker::start() {
   history_ = std::make_unique<History>(*node_);
   sys_sampler_ = std::make_unique<SysSampler>(*node_, *history_);
   link_loops_ = std::make_unique<LinkLoops>(std::min<std::size_t>(loops_.count(), kLinkLoopsMax));
-  const LinkServices link_services{loops_, *link_loops_, node_->users};
+  const LinkServices link_services{loops_, *link_loops_, node_->users,
+                                   [this] { return node_->cluster_name(); }};
   shovels_ = std::make_unique<Shovels>(link_services, *registry_, stored);
   stored = {};
   federation_ = std::make_unique<FederationLinks>(link_services, control());
@@ -278,6 +280,7 @@ void Broker::start() {
     control_loop().post([this](Loop&) {
       shovels_->set_running(!loops_.stopping());
       federation_->set_running(!loops_.stopping());
+      delete_orphaned_shovel_queues(control(), [this] { return shovels_->wanted_queues(); });
     });
   });
   control_loop().take(Step::kWrite);

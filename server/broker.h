@@ -95,7 +95,7 @@ class Broker {
   // Lets the clients of that follower finish their work, and closes them. Call it on the control
   // loop.
   void drain_follower(const std::string& node, const Reply<Done>& reply);
-  // Answers with a clause that says which transient messages a handover would drop now, or with an
+  // Answers with a clause that says which messages a handover would drop now, or with an
   // empty string. Call it on the control loop.
   void check_handover(const Reply<std::string>& reply);
   // Closes all connections with 320, and waits for nothing.

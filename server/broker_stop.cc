@@ -64,6 +64,8 @@ std::uint64_t Broker::handover_limit_bytes() const {
 }
 
 void Broker::check_handover(const Reply<std::string>& reply) {
+  if (const std::string loss = shovels_->endangered_backlog(); !loss.empty())
+    return reply(control_loop(), "in a handover, " + loss);
   const std::uint64_t limit = handover_limit_bytes();
   plan_handover(control_loop(), limit, [limit, reply](Loop& loop, const HandoverPlan& plan) {
     if (plan.dropped == 0) return reply(loop, "");
@@ -100,6 +102,8 @@ void Broker::request_stop() {
   announce_stop();
   if (replication_.on_stopping) replication_.on_stopping();
   loops_.begin_stopping();
+  if (const std::string loss = shovels_->endangered_backlog(); !loss.empty())
+    spdlog::warn("{}", loss);
   shovels_->set_running(false);
   federation_->set_running(false);
   wait_for_links(control_loop().now() + kLinksStopMs);

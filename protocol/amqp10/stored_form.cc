@@ -2,7 +2,9 @@
 
 #include <array>
 
+#include "protocol/amqp10/sections.h"
 #include "protocol/amqp10/value.h"
+#include "protocol/amqp10/writer.h"
 #include "protocol/big_endian.h"
 #include "protocol/properties.h"
 
@@ -66,6 +68,32 @@ void DataStart::append_to(std::string* out) const {
   std::array<char, kDataStartFixedBytes> fixed{};
   *store_u32(fixed.data(), content_size) = static_cast<char>(bytes.size());
   out->append(fixed.data(), fixed.size()).append(bytes);
+}
+
+bool is_valid_trailer(std::string_view bytes, std::string_view body) {
+  const std::optional<Trailer> trailer = Trailer::parse(bytes, body.size());
+  if (!trailer) return false;
+  std::string message;
+  if (!trailer->annotations.empty())
+    Writer(message).described(Descriptor::kMessageAnnotations).raw(trailer->annotations);
+  message.append(trailer->properties_section).append(trailer->application_section);
+  const std::size_t body_at = message.size();
+  if (trailer->kind == TrailerKind::kPrefixedBody) {
+    message.append(trailer->body_starts).append(body);
+  } else if (trailer->kind == TrailerKind::kJoinedData) {
+    std::string_view starts = trailer->body_starts;
+    while (const auto start = DataStart::cut(&starts)) {
+      message.append(start->bytes).append(body.substr(0, start->content_size));
+      body.remove_prefix(start->content_size);
+    }
+  }
+  message.append(trailer->footer);
+  Sections sections;
+  return !parse_sections(message, &sections) &&
+         (trailer->annotations.empty() || sections.annotations.encoded() == trailer->annotations) &&
+         sections.properties_section == trailer->properties_section &&
+         sections.application_section == trailer->application_section &&
+         sections.body.size() + sections.footer.size() == message.size() - body_at;
 }
 
 std::string_view unwrapped_body(std::string_view properties, std::string_view body) {

@@ -51,6 +51,9 @@ struct DataStart {
   std::uint32_t content_size = 0;
 };
 
+// For a trailer from outside: whether it and the body are exactly the sections that it claims.
+bool is_valid_trailer(std::string_view bytes, std::string_view body);
+
 // With this `type` property, the body consists of encoded AMQP 1.0 sections.
 inline constexpr std::string_view kEncodedBodyType = "amqp-1.0";
 // MQTT has no `type`, and uses this content type instead.

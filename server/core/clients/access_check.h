@@ -20,8 +20,10 @@ namespace leveret::server {
 // user of the auth service, every function may throw PermissionUnknown.
 class AccessCheck {
  public:
-  AccessCheck(const config::Rights& rights, const std::string& user, const std::string& vhost)
-      : rights_(rights), user_(user), vhost_(vhost) {}
+  // `shovel_queue`: the only queue of a shovel that the client may use.
+  AccessCheck(const config::Rights& rights, const std::string& user, const std::string& vhost,
+              std::string_view shovel_queue = {})
+      : rights_(rights), user_(user), vhost_(vhost), shovel_queue_(shovel_queue) {}
 
   // Declaring or deleting.
   ErrorResult configure_queue(std::string_view queue) const;
@@ -57,6 +59,7 @@ class AccessCheck {
   const config::Rights& rights_;
   const std::string& user_;
   const std::string& vhost_;
+  const std::string_view shovel_queue_;
 };
 
 }  // namespace leveret::server

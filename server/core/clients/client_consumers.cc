@@ -72,6 +72,7 @@ void ClientConsumers::start(const ReadableQueue& queue, std::unique_ptr<ClientCo
   added.queue_name = queue.name();
   added.terms.priority = arguments.priority;
   added.is_link = connection_.client().is_link();
+  added.takes_trailers = connection_.client().takes_trailers();
   added.congestion = connection_.client().congestion();
   added.own_ack_timeout_ms = arguments.timeout_ms;
   TracedClient traced = connection_.client().traced_as(channel_.value);

@@ -165,7 +165,7 @@ void ClientContext::declare_queue(QueueDeclaration wanted, bool with_counts,
       return then({config::reserved_name_error("queue", wanted.name)});
     if (wanted.name.empty()) {
       if (drawn_queue_name_.empty()) drawn_queue_name_ = random_name("amq.gen-");
-      wanted.name = drawn_queue_name_;
+      wanted.name = shovel_queue_ ? *shovel_queue_ : drawn_queue_name_;
       wanted.server_named = true;
     }
     const ErrorResult refusal = access().configure_queue(wanted.name);

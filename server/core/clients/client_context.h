@@ -73,7 +73,9 @@ class ClientContext {
   const config::Rights* rights() const { return rights_.get(); }
   // These two require a vhost.
   const std::string& vhost_name() const { return vhost_->name; }
-  AccessCheck access() const { return {*rights_, user(), vhost_->name}; }
+  AccessCheck access() const {
+    return {*rights_, user(), vhost_->name, shovel_queue_ ? *shovel_queue_ : std::string_view()};
+  }
   PublishThrottle& throttle() { return throttle_; }
   const PublishThrottle& throttle() const { return throttle_; }
 
@@ -94,6 +96,13 @@ class ClientContext {
   // The client is a shovel or a federation link of this or another Leveret.
   bool is_link() const { return is_link_; }
   void set_is_link(bool is_link) { is_link_ = is_link; }
+  // See link_trailer.h.
+  bool takes_trailers() const { return takes_trailers_; }
+  void set_takes_trailers(bool takes) { takes_trailers_ = takes; }
+  // The name that a queue without one gets; see shovel_queues.h.
+  void set_shovel_queue(std::string name) {
+    shovel_queue_ = std::make_unique<std::string>(std::move(name));
+  }
   // MQTT's client id, for {client_id} in topic permissions. To be set before open_vhost().
   const std::string& client_id() const { return client_id_; }
   void set_client_id(std::string id) { client_id_ = std::move(id); }
@@ -168,6 +177,8 @@ class ClientContext {
   bool may_impersonate_ = false;
   bool stores_transient_ = false;
   bool is_link_ = false;
+  bool takes_trailers_ = false;
+  std::unique_ptr<std::string> shovel_queue_;
   // The name for the next server-named queue. It is kept while the auth service is asked about it.
   std::string drawn_queue_name_;
 };

@@ -12,10 +12,12 @@
 #include "server/core/auth/auth_service.h"
 #include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/message_stamps.h"
+#include "server/core/clients/store_state.h"
 #include "server/core/queues/death_history.h"
 #include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/discards.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/link_trailer.h"
 #include "server/core/queues/tracing.h"
 
 namespace leveret::server {
@@ -56,6 +58,7 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
   require_all_ = false;
   mqtt_topic_.clear();
   reply_to_.clear();
+  trailer_.clear();
   starts_gather_ = false;
   *parts = {exchange_, routing_key_, properties, body_size};
   if (changes_messages_) [[unlikely]]
@@ -193,10 +196,8 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
       return error;
     if (rewrite) properties.headers = FieldTable(headers_without_bcc);
     if (connection_.client().is_link()) [[unlikely]] {
-      parts->own_deaths = own_deaths_from_link(*properties.headers);
-      if (parts->own_deaths > 0) repeatable_ = false;
-      if (properties.headers->find(kRepublishedDeathsHeader)) {
-        headers_without_bcc = exchange::without(*properties.headers, kRepublishedDeathsHeader);
+      if (auto others = read_link_headers(*properties.headers, parts)) {
+        headers_without_bcc = std::move(*others);
         properties.headers = FieldTable(headers_without_bcc);
         rewrite = true;
       }
@@ -222,6 +223,18 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
   if (parts->persistent && !has_disk_room(parts->body_size))
     return disk_full_error(parts->body_size);
   return std::nullopt;
+}
+
+std::optional<std::string> IncomingPublish::read_link_headers(FieldTable headers,
+                                                              queue::Message::Parts* parts) {
+  parts->own_deaths = own_deaths_from_link(headers);
+  if (parts->own_deaths > 0) repeatable_ = false;
+  const auto trailer = headers.find(kTrailerHeader);
+  if (!trailer && !headers.find(kRepublishedDeathsHeader)) return std::nullopt;
+  if (trailer && may_store_trailers(connection_.loop())) trailer_ = trailer->payload;
+  return protocol::FieldTableBuilder()
+      .copy_without(headers, {kRepublishedDeathsHeader, kTrailerHeader})
+      .take();
 }
 
 ErrorResult IncomingPublish::read_gather(std::string_view raw,
@@ -344,6 +357,8 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
     publish->gather = gather_->reserve();
     if (publish->gather == nullptr) return gather_limit_error();
   }
+  if (!trailer_.empty()) [[unlikely]]
+    restore_trailer(&publish->message, trailer_);
   const std::vector<QueueId>& queues = find_queues(&publish->message, in_transaction);
   publish->queues = &queues;
   publish->mandatory = mandatory_;

@@ -204,6 +204,9 @@ class IncomingPublish {
   ErrorResult read_gather(std::string_view raw, protocol::BasicProperties* properties);
   ErrorResult read_properties(std::string_view raw, std::string_view reply_address,
                               queue::Message::Parts* parts);
+  // Returns the other headers if some are only meant for this broker.
+  std::optional<std::string> read_link_headers(protocol::FieldTable headers,
+                                               queue::Message::Parts* parts);
   ErrorResult read_header_keys(protocol::FieldTable headers, std::string* without_bcc,
                                bool* rewrite);
   // False: the requester is known to be gone. deliver_reply() finds that out for a mandatory
@@ -230,6 +233,7 @@ class IncomingPublish {
   std::string stamped_properties_;
   std::string headers_;
   std::string reply_to_;
+  std::string trailer_;     // that a link has sent in a header
   std::string mqtt_topic_;  // from the headers; the route depends on it
   std::vector<std::string> extra_keys_;
   bool mandatory_ = false;

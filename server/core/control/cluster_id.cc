@@ -57,4 +57,17 @@ void store_federation_name(const std::string& name, config::Catalog* catalog) {
   catalog->parameters.put(id);
 }
 
+void store_name_of_cluster(const std::string& name, config::Catalog* catalog) {
+  config::ParameterDefinition id = *find_cluster_id(*catalog);
+  id.value = protocol::FieldTableBuilder()
+                 .copy_without(protocol::FieldTable(id.value), {"cluster"})
+                 .string("cluster", name)
+                 .take();
+  catalog->parameters.put(id);
+}
+
+std::string stored_name_of_cluster(const config::Catalog& catalog) {
+  return cluster_id_field(catalog, "cluster");
+}
+
 }  // namespace leveret::server

@@ -23,4 +23,9 @@ std::string stored_federation_name(const config::Catalog& catalog);
 // An empty `name` stores a unique one. REQUIRES: the catalog has a cluster id without such a name.
 void store_federation_name(const std::string& name, config::Catalog* catalog);
 
+// A single broker that starts on the data of a cluster then keeps this name.
+void store_name_of_cluster(const std::string& name, config::Catalog* catalog);
+// Empty if the data has never belonged to a cluster.
+std::string stored_name_of_cluster(const config::Catalog& catalog);
+
 }  // namespace leveret::server

@@ -17,6 +17,7 @@
 #include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/discarded_format.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/queue_names.h"
 #include "server/core/queues/stored_keys.h"
 #include "server/runtime/loop/ask.h"
 #include "server/runtime/process/log_area.h"
@@ -435,7 +436,8 @@ void close_connection(Control& control, ConnectionId id, const Reply<Done>& repl
   Vhost* vhost = connection ? control.vhosts.find(connection->info.vhost) : nullptr;
   if (vhost == nullptr) return reply(control.loop, {});
   const Turn::Acting acting(control.turn, connection->info.user);
-  const std::set<std::string>& names = connection->exclusive_queues;
+  std::set<std::string> names = connection->exclusive_queues;
+  if (control.loop.loops().stopping()) std::erase_if(names, is_shovel_queue);
   delete_queues(control, *vhost, {names.begin(), names.end()},
                 [&control, reply](const ErrorResult&) { reply(control.loop, {}); });
 }

@@ -9,6 +9,7 @@
 #include "server/core/control/discarded_queues.h"
 #include "server/core/control/mqtt_sessions.h"
 #include "server/core/control/rows.h"
+#include "server/core/control/shovel_queues.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/mqtt_names.h"
 #include "server/runtime/process/log_area.h"
@@ -144,6 +145,7 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
       return reply(control.loop, {std::move(error), {}});
     }
     log_legacy_difference(*vhost, record, wanted);
+    adopt_shovel_queue(control, wanted, &record);
     // The queue may have been created a moment ago, and not yet be stored and known to every loop.
     control.turn.wait_for_pending(
         [reply, result = successful_declaration(record, /*is_new=*/false)](Loop& loop) {
@@ -165,7 +167,8 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
   placed.arguments = arguments_of(*vhost, wanted, nullptr);
   if (auto error = create_queue(control, *vhost, placed))
     return reply(control.loop, {std::move(error), {}});
-  const QueueRecord& created = vhost->queues[wanted.name];
+  QueueRecord& created = vhost->queues[wanted.name];
+  adopt_shovel_queue(control, wanted, &created);
   control.turn.wait(
       [reply, result = successful_declaration(created, /*is_new=*/true)](Loop& loop) {
         reply(loop, result);

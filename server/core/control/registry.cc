@@ -52,6 +52,10 @@ void Registry::seed(const config::Configuration& configuration,
     if (!cluster && name.empty()) name = node_name;
     store_federation_name(name, &wanted);
   }
+  if (const auto& cluster = configuration.settings.cluster;
+      cluster && stored_name_of_cluster(wanted) != cluster->name &&
+      !is_data_disk_full(configuration.settings))
+    store_name_of_cluster(cluster->name, &wanted);
   if (config::adopt_changes(file, wanted, &state)) return;
   replace_made(state.made);
 }

@@ -40,7 +40,8 @@ struct Consumer {
   std::shared_ptr<const TracedClient> client = {};
   // The consumer keeps its unacknowledged messages small, and is not paused when memory is short.
   bool limits_own_memory = false;
-  bool is_link = false;  // see ClientContext::is_link()
+  bool is_link = false;         // see ClientContext::is_link()
+  bool takes_trailers = false;  // see link_trailer.h
   // How many consumers of its connection wait for the socket. Null for the broker's own.
   std::shared_ptr<std::atomic<std::uint32_t>> congestion = {};
 };

@@ -11,6 +11,7 @@
 #include "server/core/queues/delivery_count.h"
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/link_trailer.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/queue_host.h"
 #include "server/runtime/loop/ask.h"
@@ -30,9 +31,10 @@ std::optional<protocol::AmqpError> read_selector(const QueueIdentity& queue,
   return error;
 }
 
-[[gnu::noinline]] void add_republished_deaths(const Consumer& link, queue::MessageRef* message) {
+[[gnu::noinline]] void add_link_headers(const Consumer& link, queue::MessageRef* message) {
   queue::MessageRef marked = with_republished_deaths(*message);
   if (queue::header_fits(*marked, link.terms.frame_max)) *message = std::move(marked);
+  if (link.takes_trailers) add_trailer_header(message, link.terms.frame_max);
 }
 
 queue::ReturnKind return_kind_of(SettleMail::Kind kind) {
@@ -105,7 +107,7 @@ void QueueDispatcher::deliver(queue::Effect& delivery) {
       delivery.message = std::move(counted);
   }
   if (link_of(delivery).is_link) [[unlikely]]
-    add_republished_deaths(link_of(delivery), &delivery.message);
+    add_link_headers(link_of(delivery), &delivery.message);
   if (paging_of(loop_).holds_deliveries() && !delivery.withheld) [[unlikely]]
     pause_for_memory(link_of(delivery));
   send(delivery);

@@ -6,6 +6,7 @@
 #include "config/model/refusals.h"
 #include "config/model/router_binding.h"
 #include "server/core/queues/home_queues.h"
+#include "server/core/queues/link_trailer.h"
 #include "server/core/queues/stream_host.h"
 #include "server/runtime/process/log_area.h"
 
@@ -100,6 +101,8 @@ bool StreamDispatcher::deliver_from_log(std::size_t budget) {
   queue::Effect delivery;
   while (!queues.lease_expired() && readers.next(&budget, &delivery)) {
     if (delivery.kind == queue::Effect::Kind::kDeliver) {
+      if (const ConsumerLink& link = link_of(delivery); link.takes_trailers)
+        add_trailer_header(&delivery.message, link.terms.frame_max);
       send(delivery);
     } else {
       cancel_for_costly_rule(link_of(delivery));

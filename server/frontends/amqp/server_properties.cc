@@ -1,6 +1,7 @@
 #include "server/frontends/amqp/server_properties.h"
 
 #include "protocol/field_table.h"
+#include "server/core/queues/link_trailer.h"
 
 namespace leveret::server {
 
@@ -28,7 +29,8 @@ std::string server_properties(std::string_view cluster_name, std::string_view ra
       .string("product", "RabbitMQ")
       .string("version", rabbitmq_version)
       .string("broker", "Leveret")
-      .string("broker_version", LEVERET_VERSION);
+      .string("broker_version", LEVERET_VERSION)
+      .boolean(kTrailersCapability, true);
   return properties.take();
 }
 

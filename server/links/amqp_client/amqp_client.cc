@@ -5,6 +5,7 @@
 
 #include "protocol/frame_encoder.h"
 #include "protocol/properties.h"
+#include "server/core/queues/link_trailer.h"
 
 namespace leveret::server {
 
@@ -47,6 +48,7 @@ void AmqpClient::continue_login(const Event& method) {
 
 void AmqpClient::answer_start(const protocol::ConnectionStart& start, const Greeting& greeting) {
   peer_is_leveret_ = start.server_properties.get("broker").string() == "Leveret";
+  peer_takes_trailers_ = start.server_properties.find(kTrailersCapability).has_value();
   if (const auto name = start.server_properties.find("cluster_name"))
     peer_cluster_name_ = name->string().value_or("");
   protocol::FieldTableBuilder capabilities;

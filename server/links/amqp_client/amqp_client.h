@@ -125,6 +125,7 @@ class AmqpClient {
   ClientStream& stream() { return stream_; }
   bool blocked() const { return blocked_; }
   bool peer_is_leveret() const { return peer_is_leveret_; }
+  bool peer_takes_trailers() const { return peer_takes_trailers_; }
   const std::string& peer_cluster_name() const { return peer_cluster_name_; }
   std::uint32_t frame_max() const { return frame_max_; }
 
@@ -160,6 +161,7 @@ class AmqpClient {
   std::uint64_t body_size_ = 0;
   bool blocked_ = false;
   bool peer_is_leveret_ = false;
+  bool peer_takes_trailers_ = false;
   std::chrono::milliseconds heartbeat_{0};
   std::chrono::steady_clock::time_point last_received_at_, last_heartbeat_at_;
 };

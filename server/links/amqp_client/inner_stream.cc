@@ -13,8 +13,9 @@
 namespace leveret::server {
 
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               const std::string& fixed_queue, bool stores_transient,
-                               std::optional<std::uint32_t> frame_max, std::string* name) {
+                               const std::string& fixed_queue, const std::string& shovel_queue,
+                               bool stores_transient, std::optional<std::uint32_t> frame_max,
+                               std::string* name) {
   const ConnectionId id = next_internal_connection_id();
   std::array<int, 2> ends{};
   if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) != 0) {
@@ -30,6 +31,7 @@ ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::st
                                                    ConnectionKind::kShovel, frame_max);
     session->client().set_identity(user);
     session->client().set_fixed_queue(fixed_queue);
+    if (!shovel_queue.empty()) session->client().set_shovel_queue(shovel_queue);
     session->client().set_stores_transient(stores_transient);
     connections_of(loop).accept(session);
   });

@@ -17,7 +17,8 @@ namespace leveret::server {
 // ClientContext. Any thread. `frame_max`: in place of limits.frame_max.
 // *name gets the name under which the connection is listed. Throws std::system_error.
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               const std::string& fixed_queue, bool stores_transient,
-                               std::optional<std::uint32_t> frame_max, std::string* name);
+                               const std::string& fixed_queue, const std::string& shovel_queue,
+                               bool stores_transient, std::optional<std::uint32_t> frame_max,
+                               std::string* name);
 
 }  // namespace leveret::server

@@ -101,8 +101,9 @@ std::string ExchangeLinkSource::find_clash(std::uint32_t other_consumers) const 
       other_consumers <= inputs_.queue_users->count_others(context_.waker.id))
     return "";
   return fmt::format(
-      "the queue '{}' on the upstream has another consumer; if that is a broker with the same name "
-      "'{}', rename one with leveretctl set_cluster_name",
+      "the queue '{}' on the upstream has another consumer. After a lost connection or a change of "
+      "leader, the link resumes when the upstream drops the old connection. Only if another broker "
+      "is also named '{}', rename that one with leveretctl set_cluster_name",
       queue_, plan_.cluster_name);
 }
 

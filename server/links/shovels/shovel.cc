@@ -5,12 +5,26 @@
 #include <string_view>
 #include <utility>
 
+#include "protocol/base/crypto.h"
 #include "server/core/events/lifecycle_events.h"
 #include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/queue_names.h"
 #include "server/links/shovels/migration_source.h"
 
 namespace leveret::server {
 namespace {
+
+// A shovel with another source must not inherit the old binding.
+std::string own_queue_name(const LinkContext& context) {
+  constexpr std::size_t kDigestBytes = 12;
+  const config::ShovelSettings::End& source = context.settings.source;
+  std::string parts = sha256(context.parameter.vhost) + sha256(context.parameter.name) +
+                      sha256(source.exchange.value_or("")) + sha256(source.key.value_or(""));
+  for (const Url& uri : source.uris) {
+    if (uri.host.empty()) parts += sha256(config::vhost_of(uri));
+  }
+  return std::string(kShovelQueuePrefix) + encode_hex(sha256(parts).substr(0, kDigestBytes));
+}
 
 LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
                            const config::ParameterDefinition& definition) {
@@ -21,6 +35,7 @@ LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
   // MQTT would deliver a stored message of QoS 0 with QoS 1.
   context.stores_transient =
       is_migration(context.settings) && !mqtt::is_subscriber_queue(context.fixed_queue);
+  if (!context.settings.source.queue) context.own_queue = own_queue_name(context);
   return context;
 }
 
@@ -68,6 +83,13 @@ void Shovel::stop() {
 void Shovel::drain() {
   drain_ = true;
   waker().wake();
+}
+
+std::string Shovel::stuck_backlog() const {
+  const auto now = status();
+  const bool is_stuck = !settings().source.queue && !is_stopped() &&
+                        (progress_.pending > 0 || now->reason.starts_with("destination"));
+  return is_stuck ? now->reason : "";
 }
 
 std::optional<std::int64_t> Shovel::next_offset() const {

@@ -36,6 +36,9 @@ class Shovel final : public LinkTask {
   void stop();
   // Stops when the messages that the source has sent are forwarded, or after kDrainTimeMax.
   void drain();
+  // Why the messages in the queue of its src-exchange cannot be forwarded. Empty if they can.
+  std::string stuck_backlog() const;
+  const std::string& own_queue() const { return context_.own_queue; }
   bool is_stopped() const { return drain_ && has_ended(); }
   // The first offset of a source stream that the destination has not confirmed. It is up to a
   // second old, and final once the shovel is_stopped(). Empty: unknown, or not a stream.

@@ -108,12 +108,10 @@ bool Shovels::stop(const std::string& vhost, const std::string& name) {
     const auto at = shovels_.find({vhost, config::ParameterDefinition::kShovel, name});
     if (at == shovels_.end()) return false;
     const Shovel& shovel = *at->second;
-    const auto status = shovel.status();
-    if (!shovel.settings().source.queue && !shovel.is_stopped() && !status->reason.empty() &&
-        (shovel.progress().pending > 0 || status->reason.starts_with("destination"))) {
+    if (const std::string reason = shovel.stuck_backlog(); !reason.empty()) {
       throw std::invalid_argument(
           "a stop would delete the shovel's temporary queue, whose messages cannot be forwarded (" +
-          status->reason + "); fix that first, or delete the shovel to drop them");
+          reason + "); fix that first, or delete the shovel to drop them");
     }
     failure = stopped_.set(shovel.definition(), true);
     at->second->drain();
@@ -129,6 +127,26 @@ void Shovels::await_stored(std::future<std::string> failure) const {
   if (!reason.empty())
     throw std::runtime_error("the shovel's new state lasts only until the broker restarts: " +
                              reason);
+}
+
+std::set<std::string> Shovels::wanted_queues() {
+  std::set<std::string> names;
+  for (const auto& shovel : list()) {
+    if (!shovel->has_ended()) names.insert(shovel->own_queue());
+  }
+  return names;
+}
+
+std::string Shovels::endangered_backlog() {
+  for (const auto& shovel : list()) {
+    const std::string reason = shovel->stuck_backlog();
+    if (reason.empty() || shovel->settings().source.uris.front().host.empty()) continue;
+    return fmt::format(
+        "shovel '{}' in vhost '{}' loses its temporary queue on the source broker, whose messages "
+        "cannot be forwarded ({})",
+        shovel->definition().name, shovel->definition().vhost, reason);
+  }
+  return "";
 }
 
 bool Shovels::any_ending() {

@@ -4,6 +4,7 @@
 #include <future>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,11 @@ class Shovels {
   bool stop(const std::string& vhost, const std::string& name);
   // Some that were stopped are still waiting for their last confirms.
   bool any_ending();
+  // See delete_orphaned_shovel_queues().
+  std::set<std::string> wanted_queues();
+  // A clause that names a shovel whose backlog on another broker would be lost if this one stopped
+  // now. Empty if there is none.
+  std::string endangered_backlog();
   std::vector<std::shared_ptr<const Shovel>> list();
 
  private:

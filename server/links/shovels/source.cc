@@ -72,12 +72,39 @@ void ShovelSource::prepare(AmqpClient& client, const Url& uri) {
 
 void ShovelSource::bind_temporary_queue(AmqpClient& client) {
   protocol::QueueDeclare declare;
-  declare.exclusive = true;
+  declare.durable = is_local_;
+  declare.exclusive = !is_local_;
   client.request(declare, [this, &client](const AmqpClient::Event& answer) {
     const ShovelSettings::End& end = settings_.source;
     queue_ = answer.expect<protocol::QueueDeclareOk>().queue;
     client.request(
         protocol::QueueBind{0, queue_, end.exchange.value_or(""), end.key.value_or(""), false, {}});
+  });
+}
+
+bool ShovelSource::must_empty_queue() const {
+  return !settings_.source.queue && !is_local_ && context_.services.loops.stopping();
+}
+
+std::chrono::seconds ShovelSource::drain_time(std::chrono::seconds usual) const {
+  return must_empty_queue() ? std::chrono::seconds(2) : usual;
+}
+
+void ShovelSource::wind_down(AmqpClient& client) {
+  if (!must_empty_queue()) return cancel(client);
+  if (!is_consuming() || client.has_requests()) return;
+  protocol::QueueDeclare probe;
+  probe.queue = queue_;
+  probe.passive = true;
+  client.request(probe, [this, &client](const AmqpClient::Event& answer) {
+    const std::uint32_t ready = answer.expect<protocol::QueueDeclareOk>().message_count;
+    if (ready == 0) return cancel(client);
+    if (std::exchange(has_logged_backlog_, true)) return;
+    log_of(LogArea::kShovel)
+        .warn(
+            "shovel '{}' in vhost '{}' has {} messages in its temporary queue on the source "
+            "broker, and loses those that it cannot forward before the stop; use src-queue",
+            context_.parameter.name, context_.parameter.vhost, ready);
   });
 }
 

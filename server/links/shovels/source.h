@@ -24,6 +24,8 @@ class ShovelSource final : public LinkSource {
   void note_late_start() override { start_noted_at_.reset(); }
   bool redelivers_for_free() const override;
   void save() override;
+  void wind_down(AmqpClient& client) override;
+  std::chrono::seconds drain_time(std::chrono::seconds usual) const override;
 
  private:
   using Kind = StreamPosition::Kind;
@@ -35,6 +37,8 @@ class ShovelSource final : public LinkSource {
   }
   void note_oldest_confirmed(const ShovelMessage& message, const ShovelMessage* next) override;
 
+  // The broker stops, and another broker will delete the queue with the connection.
+  bool must_empty_queue() const;
   void bind_temporary_queue(AmqpClient& client);
   void find_queue(AmqpClient& client, const OnQueueProvided& then);
   void ask_queue_type(const std::string& vhost);
@@ -56,6 +60,7 @@ class ShovelSource final : public LinkSource {
   ProvidedQueue provided_;
   std::shared_ptr<std::atomic<QueueType>> queue_type_;  // an answer that advance() has yet to use
   bool tracks_offsets_ = false;
+  bool has_logged_backlog_ = false;
   std::optional<StreamPosition> requested_;  // what the consumer was asked to start at
   std::int64_t last_offset_ = -1;
 };

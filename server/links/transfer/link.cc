@@ -4,8 +4,10 @@
 #include <exception>
 #include <utility>
 
+#include "server/core/queues/link_trailer.h"
 #include "server/links/amqp_client/inner_stream.h"
 #include "server/links/transfer/ends.h"
+#include "server/links/transfer/properties.h"
 
 namespace leveret::server {
 namespace {
@@ -48,6 +50,7 @@ void LinkEnd::begin_attempt() {
       frame_max = AmqpClient::kFrameBytesMax;
     return log_in(open_inner_stream(context_.services.loops, rights.identity_for(uri()),
                                     rights.host(), is_destination_ ? context_.fixed_queue : "",
+                                    is_destination_ ? "" : context_.own_queue,
                                     context_.stores_transient, frame_max, &local_name_));
   }
   // A resolver may need several of its own timeouts to reach a name server that works.
@@ -80,6 +83,9 @@ void LinkEnd::continue_connect() {
 void LinkEnd::log_in(ClientStream stream) {
   const Url& to = uri();
   AmqpClient::Greeting greeting{config::vhost_of(to), context_.connection_name};
+  // The original sections would hide the properties that a shovel sets.
+  if (!is_destination_ && !sets_bare_properties(context_.settings))
+    greeting.capabilities.push_back(kTrailersCapability);
   // See WaitsForRoom. The default exchange counts as one exchange only with a fixed key.
   if (is_destination_ && context_.fixed_queue.empty()) {
     greeting.capabilities.push_back("leveret.wait_for_room");

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -15,6 +16,7 @@ struct LinkServices {
   Loops& loops;
   LinkLoops& link_loops;
   const Latest<Users>& users;
+  std::function<std::string()> cluster_name = {};  // any thread
 };
 
 // What the parts of one shovel or federation link share. It never changes. A federation link
@@ -35,6 +37,7 @@ struct LinkContext {
   // What errors call the two ends.
   const char* source_word = "source";
   const char* destination_word = "destination";
+  std::string own_queue = {};  // for a local src-exchange; see shovel_queues.h
 };
 
 }  // namespace leveret::server

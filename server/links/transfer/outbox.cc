@@ -193,8 +193,13 @@ void ShovelOutbox::publish(AmqpClient& destination, const std::string& stamp) {
     if (changes_properties(settings_))
       changed = forwarded_properties(settings_, stamp, message.properties);
     std::string_view properties = changed.empty() ? message.properties : changed;
-    if (properties.size() + protocol::kContentHeaderFixedBytes + protocol::kFrameOverhead >
-        destination.frame_max()) [[unlikely]] {
+    const std::size_t size_max =
+        destination.frame_max() - protocol::kContentHeaderFixedBytes - protocol::kFrameOverhead;
+    if (!destination.peer_takes_trailers() || properties.size() > size_max) {
+      if (auto converted = without_trailer(properties))
+        properties = changed = std::move(*converted);
+    }
+    if (properties.size() > size_max) [[unlikely]] {
       changed = shortened_properties(properties, destination.frame_max());
       if (changed.empty()) {
         set_aside(*at);

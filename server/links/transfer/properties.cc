@@ -3,6 +3,7 @@
 #include <ctime>
 
 #include "protocol/named_properties.h"
+#include "server/core/queues/link_trailer.h"
 
 namespace leveret::server {
 
@@ -35,6 +36,28 @@ std::string forwarded_properties(const config::ShovelSettings& settings, std::st
   if (settings.add_forward_headers) headers.array("x-shovelled", trail);
   if (settings.add_timestamp_header) headers.int64("x-shovelled-timestamp", std::time(nullptr));
   if (own || !headers.bytes().empty()) properties.headers = FieldTable(headers.bytes());
+  return protocol::encode_properties(properties);
+}
+
+bool sets_bare_properties(const config::ShovelSettings& settings) {
+  protocol::BasicProperties set;
+  protocol::set_named_properties(protocol::FieldTable(settings.publish_properties), &set);
+  for (const auto& header : set.header_table()) {
+    if (!header.name.starts_with("x-")) return true;
+  }
+  return set.content_type || set.content_encoding || set.message_id || set.timestamp || set.type ||
+         set.user_id || set.app_id;
+}
+
+std::optional<std::string> without_trailer(std::string_view encoded) {
+  if (encoded.find(kTrailerHeader) == std::string_view::npos ||
+      !find_header(encoded, kTrailerHeader))
+    return std::nullopt;
+  protocol::BasicProperties properties = protocol::decode_properties(encoded);
+  protocol::FieldTableBuilder headers;
+  headers.copy_without(properties.header_table(), {kTrailerHeader});
+  properties.headers = protocol::FieldTable(headers.bytes());
+  if (headers.bytes().empty()) properties.headers.reset();
   return protocol::encode_properties(properties);
 }
 

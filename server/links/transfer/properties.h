@@ -17,6 +17,11 @@ inline bool changes_properties(const config::ShovelSettings& settings) {
          !settings.publish_properties.empty();
 }
 
+// Whether the link sets a property that the trailer of an AMQP 1.0 message has, too.
+bool sets_bare_properties(const config::ShovelSettings& settings);
+// Returns nothing if there is no header with a trailer; see link_trailer.h.
+std::optional<std::string> without_trailer(std::string_view encoded);
+
 // The properties to publish. `stamp`: the entry for the header x-shovelled.
 std::string forwarded_properties(const config::ShovelSettings& settings, std::string_view stamp,
                                  std::string_view encoded);

@@ -244,14 +244,19 @@ Transfer::Condition Transfer::condition() const {
 
 std::string Transfer::stamp() const {
   protocol::FieldTableBuilder table;
-  table.string("shovelled-by", "leveret")
+  table.string("shovelled-by", context_.services.cluster_name())
       .string("shovel-type", "dynamic")
       .string("shovel-name", context_.parameter.name)
       .string("shovel-vhost", context_.parameter.vhost)
       .string("src-uri", source_link_.uri().shown())
       .string("dest-uri", destination_link_.uri().shown());
-  if (settings_.source.queue) table.string("src-queue", *settings_.source.queue);
-  if (settings_.destination.queue) table.string("dest-queue", *settings_.destination.queue);
+  const auto add_end = [&table](const std::string& side, const config::ShovelSettings::End& end) {
+    if (end.queue) table.string(side + "-queue", *end.queue);
+    if (end.exchange) table.string(side + "-exchange", *end.exchange);
+    if (end.key) table.string(side + "-exchange-key", *end.key);
+  };
+  add_end("src", settings_.source);
+  add_end("dest", settings_.destination);
   return table.take();
 }
 

@@ -14,6 +14,7 @@ std::string BrokerContext::cluster_name() const {
   const auto value = set == nullptr ? std::nullopt : protocol::FieldTable(set->value).find("value");
   if (value && value->string()) return std::string(value->payload);
   if (started_with.cluster) return started_with.cluster->name;
+  if (std::string former = stored_name_of_cluster(*catalog); !former.empty()) return former;
   const std::string generated = generated_cluster_name(*catalog);
   return generated.empty() ? name : generated;
 }
