@@ -10,6 +10,7 @@
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/transient_handover.h"
 #include "server/links/federation/federation_links.h"
+#include "server/links/shovels/shovels.h"
 #include "server/management/ui/texts.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"

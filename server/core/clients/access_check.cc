@@ -4,6 +4,7 @@
 #include "config/model/exchange_rules.h"
 #include "config/model/refusals.h"
 #include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/queue_names.h"
 #include "server/core/queues/waiting_queues.h"
 
 namespace leveret::server {

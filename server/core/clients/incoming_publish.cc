@@ -229,11 +229,11 @@ std::optional<std::string> IncomingPublish::read_link_headers(FieldTable headers
                                                               queue::Message::Parts* parts) {
   parts->own_deaths = own_deaths_from_link(headers);
   if (parts->own_deaths > 0) repeatable_ = false;
-  const auto trailer = headers.find(kTrailerHeader);
+  const auto trailer = headers.find(protocol::kTrailerHeader);
   if (!trailer && !headers.find(kRepublishedDeathsHeader)) return std::nullopt;
   if (trailer && may_store_trailers(connection_.loop())) trailer_ = trailer->payload;
   return protocol::FieldTableBuilder()
-      .copy_without(headers, {kRepublishedDeathsHeader, kTrailerHeader})
+      .copy_without(headers, {kRepublishedDeathsHeader, protocol::kTrailerHeader})
       .take();
 }
 

@@ -11,7 +11,7 @@ void add_trailer_header(queue::MessageRef* message, std::uint32_t frame_max) {
   const std::string_view trailer = (*message)->trailer();
   if (trailer.empty() || trailer.size() > frame_max) return;
   queue::MessageEditor editor(**message);
-  editor.replace_headers({kTrailerHeader}).string(kTrailerHeader, trailer);
+  editor.replace_headers({protocol::kTrailerHeader}).string(protocol::kTrailerHeader, trailer);
   queue::MessageRef copy = editor.build({.trailer = ""});
   if (queue::header_fits(*copy, frame_max)) *message = std::move(copy);
 }

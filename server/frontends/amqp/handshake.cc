@@ -3,9 +3,9 @@
 #include <optional>
 #include <utility>
 
+#include "protocol/link_headers.h"
 #include "protocol/sasl.h"
 #include "server/core/clients/authentication.h"
-#include "server/core/queues/link_trailer.h"
 #include "server/frontends/amqp/session.h"
 #include "server/runtime/process/log_area.h"
 
@@ -112,7 +112,7 @@ void Handshake::open_vhost(std::string_view vhost) {
     fsm_.vhost_accepted(session_.output().buffer());
     const ClientContext& client = session_.client();
     session_.client().set_is_link(client_text(fsm_.client_properties(), "product") == "Leveret");
-    session_.client().set_takes_trailers(session_.client_capability(kTrailersCapability));
+    session_.client().set_takes_trailers(session_.client_capability(protocol::kTrailersCapability));
     const std::string& name = client.client_name();
     session_.log_event(fmt::format("user '{}' opened vhost '{}'{}", client.user(),
                                    client.vhost_name(),

@@ -1,7 +1,7 @@
 #include "server/frontends/amqp/server_properties.h"
 
 #include "protocol/field_table.h"
-#include "server/core/queues/link_trailer.h"
+#include "protocol/link_headers.h"
 
 namespace leveret::server {
 
@@ -30,7 +30,7 @@ std::string server_properties(std::string_view cluster_name, std::string_view ra
       .string("version", rabbitmq_version)
       .string("broker", "Leveret")
       .string("broker_version", LEVERET_VERSION)
-      .boolean(kTrailersCapability, true);
+      .boolean(protocol::kTrailersCapability, true);
   return properties.take();
 }
 

@@ -172,7 +172,8 @@ void Node::describe_role(StatusHeartbeat* own) const {
   own->is_serving = consensus() && leadership_ && leadership_->is_serving();
   own->is_leaving = is_stopping_;
   own->is_draining = is_draining_ && own->is_serving;
-  if (started_at_) own->uptime_ms = static_cast<std::uint64_t>(context_.now() - *started_at_) + 1;
+  if (process_started_at_)
+    own->uptime_ms = static_cast<std::uint64_t>(context_.now() - *process_started_at_) + 1;
   own->fetches_files = catch_up.is_active() || !replica().exists() || replica().is_incomplete();
   own->is_full = is_full();
   own->needs_after =

@@ -68,7 +68,7 @@ class Node {
   // Asks stopping followers to stay until this leader has handed over.
   void announce_drain();
   // When the process was started. A handover prefers the node that was started last.
-  void set_started_at(MonotonicMs time) { started_at_ = time; }
+  void set_started_at(MonotonicMs time) { process_started_at_ = time; }
   // Ends this node's part in the consensus. done() runs when the files hold every entry that the
   // node knows to be committed.
   void stop(std::function<void()> done);
@@ -126,7 +126,7 @@ class Node {
   bool is_suspended_ = false;
   bool is_stopping_ = false;
   bool is_draining_ = false;
-  std::optional<MonotonicMs> started_at_;
+  std::optional<MonotonicMs> process_started_at_;
   std::function<void()> ready_to_stop_;
   // Counted in ticks, because a paused process has not read the leader's messages yet.
   MonotonicMs stop_waited_ms_ = 0;

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "protocol/frame_encoder.h"
+#include "protocol/link_headers.h"
 #include "protocol/properties.h"
-#include "server/core/queues/link_trailer.h"
 
 namespace leveret::server {
 
@@ -48,7 +48,7 @@ void AmqpClient::continue_login(const Event& method) {
 
 void AmqpClient::answer_start(const protocol::ConnectionStart& start, const Greeting& greeting) {
   peer_is_leveret_ = start.server_properties.get("broker").string() == "Leveret";
-  peer_takes_trailers_ = start.server_properties.find(kTrailersCapability).has_value();
+  peer_takes_trailers_ = start.server_properties.find(protocol::kTrailersCapability).has_value();
   if (const auto name = start.server_properties.find("cluster_name"))
     peer_cluster_name_ = name->string().value_or("");
   protocol::FieldTableBuilder capabilities;

@@ -4,7 +4,7 @@
 #include <exception>
 #include <utility>
 
-#include "server/core/queues/link_trailer.h"
+#include "protocol/link_headers.h"
 #include "server/links/amqp_client/inner_stream.h"
 #include "server/links/transfer/ends.h"
 #include "server/links/transfer/properties.h"
@@ -85,7 +85,7 @@ void LinkEnd::log_in(ClientStream stream) {
   AmqpClient::Greeting greeting{config::vhost_of(to), context_.connection_name};
   // The original sections would hide the properties that a shovel sets.
   if (!is_destination_ && !sets_bare_properties(context_.settings))
-    greeting.capabilities.push_back(kTrailersCapability);
+    greeting.capabilities.push_back(protocol::kTrailersCapability);
   // See WaitsForRoom. The default exchange counts as one exchange only with a fixed key.
   if (is_destination_ && context_.fixed_queue.empty()) {
     greeting.capabilities.push_back("leveret.wait_for_room");

@@ -2,8 +2,8 @@
 
 #include <ctime>
 
+#include "protocol/link_headers.h"
 #include "protocol/named_properties.h"
-#include "server/core/queues/link_trailer.h"
 
 namespace leveret::server {
 
@@ -50,12 +50,12 @@ bool sets_bare_properties(const config::ShovelSettings& settings) {
 }
 
 std::optional<std::string> without_trailer(std::string_view encoded) {
-  if (encoded.find(kTrailerHeader) == std::string_view::npos ||
-      !find_header(encoded, kTrailerHeader))
+  if (encoded.find(protocol::kTrailerHeader) == std::string_view::npos ||
+      !find_header(encoded, protocol::kTrailerHeader))
     return std::nullopt;
   protocol::BasicProperties properties = protocol::decode_properties(encoded);
   protocol::FieldTableBuilder headers;
-  headers.copy_without(properties.header_table(), {kTrailerHeader});
+  headers.copy_without(properties.header_table(), {protocol::kTrailerHeader});
   properties.headers = protocol::FieldTable(headers.bytes());
   if (headers.bytes().empty()) properties.headers.reset();
   return protocol::encode_properties(properties);
