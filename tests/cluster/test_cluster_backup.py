@@ -38,3 +38,12 @@ def test_a_backup_through_a_follower_under_load_founds_a_new_cluster(cluster, tm
     assert read(node, "q")[:len(before)] == before
     assert read(node, "log", 100, arguments={"x-stream-offset": "first"}) == list(range(100))
     assert "shop" in node.ctl("list_vhosts")
+
+
+def test_a_single_broker_keeps_the_name_of_the_restored_cluster(cluster, daemon, tmp_path):
+    cluster.leader().ctl("backup", tmp_path / "archive")
+    single = daemon("single")
+    single.run("--restore", tmp_path / "archive")
+    single.start()
+    single.wait_log("Server startup complete")
+    assert single.api("cluster-name") == cluster.leader().api("cluster-name")

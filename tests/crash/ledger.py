@@ -32,7 +32,7 @@ SETTLED = 64        # the broker answered after the ack: it must not come back
 FOUND = 128         # seen in this drain
 
 KINDS = ("lost", "duplicated", "reordered", "corrupt", "ghost", "resurrected", "unflagged", "half fan-outs",
-         "definitions", "errors")
+         "split commits", "definitions", "errors")
 DETAILS_MAX = 20
 DETAILS_OF_KIND_MAX = 6
 
@@ -82,6 +82,14 @@ class Queue:
         return key >> 32, (key & 0xFFFFFFFF) % self.priorities if self.priorities else 0
 
 
+@dataclass(eq=False)
+class Commit:
+    source: str
+    acked: list
+    routes: dict                                    # of its messages, by key
+    returned: set = field(default_factory=set)      # those of `acked` that were delivered again
+
+
 class Ledger:
     def __init__(self, queues, drops_clients=False):
         """`drops_clients`: any connection may end while others go on, as when a follower misses its leader."""
@@ -97,6 +105,7 @@ class Ledger:
         self.settles = []               # (when, queue, keys, certain) of the present round
         self.settled_at = {}            # (queue, key) -> when
         self.confirmed_at = {}          # key -> when
+        self.commits = []               # without an answer
         self.crashed_at = 0.0
         self.ending = False             # consumers go one after the other: what one held may come to the next
         self._publishers = 0
@@ -119,6 +128,20 @@ class Ledger:
     def undone(self, keys):
         for key in keys:
             self.status[key] = UNDONE
+
+    def committing(self, source, acked, routes):
+        """A commit is being sent. Pass the result to committed() when it is answered."""
+        for key, route in routes.items():
+            self.sending(key, route)
+        self.acking(source, acked)
+        commit = Commit(source, acked, routes)
+        self.commits.append(commit)
+        return commit
+
+    def committed(self, commit):
+        self.commits.remove(commit)
+        self.confirmed(list(commit.routes))
+        self.answered(commit.source, commit.acked, time.monotonic(), certain=True)
 
     def confirmed(self, keys):
         now = time.monotonic()
@@ -150,6 +173,10 @@ class Ledger:
             add("ghost", f"{text}: {self._why_ghost(key)}")
             return key
         flags = queue.flags.get(key, 0)
+        if flags & ACKED:
+            for commit in list(self.commits):
+                if commit.source == name and key in commit.acked:
+                    commit.returned.add(key)
         passed_on = self.drops_clients and queue.shared and flags & (HELD | GONE) and not flags & SETTLED
         if (self.ending or passed_on) and not drain:
             # The consumer that went may read the first delivery after the next one has acknowledged the second.
@@ -258,6 +285,7 @@ class Ledger:
         """These queues have been drained to the last message, and with each its dead letters."""
         names = set(names)
         self._judge_fan_outs(names)
+        self._judge_commits(names)
         for name in names:
             queue = self.queues[name]
             if queue.drops:
@@ -294,6 +322,18 @@ class Ledger:
             if missing:
                 self.violations.add("half fan-outs", f"message {payload.name_of(key)} is in {', '.join(sorted(found))} "
                                                      f"but not in {', '.join(missing)}")
+
+    def _judge_commits(self, names):
+        """A commit without an answer has taken effect completely or not at all."""
+        for commit in list(self.commits):
+            is_published = any(key in self.queues[name].flags for key, route in commit.routes.items() for name in route)
+            is_acked = commit.source in names and commit.returned != set(commit.acked)
+            if commit.returned and (is_published or is_acked):
+                self.commits.remove(commit)
+                self.violations.add("split commits", f"message {payload.name_of(min(commit.returned))} is back in "
+                                                     f"{commit.source}, but other parts of its commit have held")
+            elif is_published or is_acked:
+                self.confirmed([key for key in commit.routes if self.status[key] == SENT])
 
     def take_facts(self):
         facts, self.facts = self.facts, Counter()

@@ -314,3 +314,16 @@ def test_a_first_delivery_that_a_dropped_consumer_reads_late_undoes_no_acknowled
     deliver(ledger, "q", keys)
     drain(ledger, {})
     found(ledger)
+
+
+@pytest.mark.parametrize(("returned", "published", "expected"), [
+    (2, 0, []), (0, 2, []), (2, 2, ["split commits"]), (1, 0, ["split commits"]), (0, 1, ["lost"]), (0, 0, ["lost"])])
+def test_an_unanswered_commit_holds_completely_or_not_at_all(ledger, publish, returned, published, expected):
+    jobs, results = publish(2), publish(2, "a", confirm=False)
+    deliver(ledger, "q", jobs)
+    ledger.committing("q", jobs, dict.fromkeys(results, ("a",)))
+    ledger.crashed(1.0)
+    deliver(ledger, "q", jobs[:returned], redelivered=True, drain=True)
+    deliver(ledger, "a", results[:published], drain=True)
+    ledger.judge(["q", "a"])
+    assert list(ledger.violations.counts) == expected

@@ -113,13 +113,10 @@ def transact(load, rng, source, target):
             ledger.undone(routes)
             continue
         connection.send(b"".join(frames))
-        for key, route in routes.items():
-            ledger.sending(key, route)
-        ledger.acking(source, taken)
+        commit = ledger.committing(source, taken, routes)
         connection.send(COMMIT)
         connection.answer("tx.commit-ok")
-        ledger.confirmed(list(routes))
-        ledger.answered(source, taken, time.monotonic(), certain=True)
+        ledger.committed(commit)
 
 
 def churn(load, rng, queue):

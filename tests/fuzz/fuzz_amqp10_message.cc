@@ -48,6 +48,7 @@ void fuzz_message(std::string_view input) {
   if (!parse_sections(input, &sections) && !incoming.convert(sections, kFrameMin, &stored)) {
     if (delivered_bare_message(stored) != bare_message_of(sections)) std::abort();
     delivered_bare_message({stored.properties, stored.body, ""});
+    if (!is_valid_trailer(stored.trailer, stored.body)) std::abort();
   }
   BasicProperties properties;
   properties.type = kEncodedBodyType;
@@ -55,6 +56,7 @@ void fuzz_message(std::string_view input) {
   const std::string encoded = encode_properties(properties);
   delivered_bare_message({encoded, input, ""});
   unwrapped_body(encoded, input);
+  if (is_valid_trailer(input, "ab")) delivered_bare_message({encoded, "ab", input});
   OutgoingMessage().encode({encoded, "ab", input}, {});
 }
 

@@ -17,7 +17,7 @@ function(simulation program test)
 endfunction()
 
 simulation(test_sim Simulation.OfTheStoreLosesNothing sim_test.cc simulation.cc stream_simulation.cc
-           key_simulation.cc progress_simulation.cc)
+           commit_simulation.cc key_simulation.cc progress_simulation.cc)
 if(LEVERET_CLUSTER)
   simulation(test_cluster_sim Simulation.OfAClusterLosesNothing
              cluster/brokers.cc cluster/catch_up_test.cc cluster/cluster_test.cc cluster/election_test.cc

@@ -180,7 +180,8 @@ def test_pauses_tracing_timeouts_and_permissions_apply(start_node, connect10):
     channel.bind(channel.queue("trace"), "amq.rabbitmq.trace", "deliver.q")
     node.api("PUT", "vhosts/%2F", {"tracing": True})
     slow = client.receiver("/queues/q", 1, properties={"rabbitmq:consumer-timeout": 1})
-    assert "timed out" in slow.ended().description
+    slow.receive()
+    node.daemon.wait_log("timed out")
     assert channel.get_soon("trace").properties["headers"]["user"] == "app"
 
     link = client.receiver("/queues/q", 1)

@@ -81,7 +81,7 @@ def test_frames_of_two_links_interleave_and_an_aborted_message_is_dropped(connec
     ({"message_format": 1}, "amqp:not-implemented"),
     ({"resume": True}, "amqp:not-implemented"),
     ({"rcv_settle_mode": 1}, "amqp:not-implemented"),
-    ({"state": composite("transactional_state", txn_id=b"t")}, "amqp:not-implemented"),
+    ({"state": composite("transactional_state", txn_id=b"t")}, "amqp:transaction:unknown-id"),
     ({"delivery_id": None}, "amqp:invalid-field"),
     ({"more": True}, "amqp:invalid-field"),
     ({"payload": section("header", [])}, "amqp:decode-error"),

@@ -76,7 +76,6 @@ def test_an_outcome_that_the_client_has_not_settled_is_settled_by_the_broker(con
     (lambda raw: raw.transfer(message()), "amqp:illegal-state"),
     (lambda raw: raw.flow(next_incoming_id=5), "amqp:session:window-violation"),
     (lambda raw: raw.settle(5, 4), "amqp:invalid-field"),
-    (lambda raw: raw.settle(0, outcome="transactional_state", txn_id=b"t"), "amqp:not-implemented"),
 ])
 def test_a_mistake_ends_only_the_session_and_requeues_first(connect10, channel, name, mistake, condition):
     queue = filled(connect10, channel, name, [b"x"])
@@ -92,8 +91,8 @@ def test_a_mistake_ends_only_the_session_and_requeues_first(connect10, channel, 
 
 
 @pytest.mark.parametrize("fields", [
-    {"target": composite("coordinator")}, {"rcv_settle_mode": 1}, {"unsettled": {b"tag": None}},
-], ids=["transactions", "settle mode second", "link recovery"])
+    {"rcv_settle_mode": 1}, {"unsettled": {b"tag": None}},
+], ids=["settle mode second", "link recovery"])
 def test_a_missing_feature_refuses_the_link(connect10, fields):
     raw = connect10.raw().connect()
     assert raw.attach_sender("/exchanges/amq.fanout", **fields).target is None

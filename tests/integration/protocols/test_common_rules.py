@@ -289,7 +289,12 @@ def test_the_consumer_timeout_and_the_events(start_node, way):
     client.subscribe()
     node.api("PUT", "policies/%2F/p", {"pattern": "", "apply-to": "queues", "definition": {"consumer-timeout": 50}})
     node.amqp().publish("amq.topic", "t", delivery_mode=2)
-    assert "timed out" in client.await_end()
+    if isinstance(client, Amqp10):
+        # The link stays attached.
+        node.daemon.wait_log("timed out")
+        client.client.close()
+    else:
+        assert "timed out" in client.await_end()
     # A member of a group also consumes the queue of its session.
     expected = sorted(["consumer.created", "consumer.deleted"] * (2 if way is MqttGroup else 1))
     assert [events.get_soon("q", timeout=60).routing_key for _ in expected] == expected

@@ -207,11 +207,32 @@ public class JmsChecks {
     Topic topic = session.createTopic(unique("topic"));
     refused("no-local", () -> session.createConsumer(topic, null, true));
     refused("JMSRedelivered", () -> session.createConsumer(topic, "JMSRedelivered = TRUE"));
-    refused("ransactions", () -> connection.createSession(Session.SESSION_TRANSACTED));
     MessageProducer producer = session.createProducer(topic);
     producer.setDeliveryDelay(1000);
     refused("delay", () -> producer.send(session.createMessage()));
     send(session, topic, "a");
+  }
+
+  static void transactions(Connection connection) throws Exception {
+    Session session = connection.createSession(Session.SESSION_TRANSACTED);
+    Queue jobs = session.createQueue(unique("jobs"));
+    Queue results = session.createQueue(unique("results"));
+    send(session, jobs, "j");
+    session.commit();
+    MessageConsumer worker = session.createConsumer(jobs);
+    for (int attempt = 1; attempt <= 3; ++attempt) {
+      same("delivery count", worker.receive(WAIT_MS).getIntProperty("JMSXDeliveryCount"), attempt);
+      send(session, results, "" + attempt);
+      if (attempt < 3) {
+        session.rollback();
+      } else {
+        session.commit();
+      }
+    }
+    session.close();
+    Session reader = connection.createSession();
+    expect(reader.createConsumer(results), "3");
+    expect(reader.createConsumer(jobs), "");
   }
 
   public static void main(String[] arguments) {
@@ -219,6 +240,7 @@ public class JmsChecks {
     checks.put("browser", JmsChecks::browser);
     checks.put("selectors", JmsChecks::selectors);
     checks.put("topics", JmsChecks::topics);
+    checks.put("transactions", JmsChecks::transactions);
     checks.put("durable_subscription", JmsChecks::durableSubscription);
     checks.put("shared_subscriptions", JmsChecks::sharedSubscriptions);
     checks.put("replies", JmsChecks::replies);

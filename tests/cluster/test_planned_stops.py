@@ -1,0 +1,67 @@
+"""Stops and handovers let clients finish, refuse nobody, and change the leader rarely."""
+import socket
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from nodes import PATIENCE, await_service, connect, publish, read
+
+from amqp_wire import ClosedByBroker
+
+
+@pytest.fixture
+def steady(unstarted):
+    """A stalled process causes no election in it."""
+    unstarted.election_timeout = "3s"
+    return unstarted.configure("shutdown: {drain: 60s}").start()
+
+
+def work_until_closed(channel):
+    done = []
+    try:
+        while True:
+            job = channel.delivery(timeout=PATIENCE)
+            time.sleep(0.1)
+            channel.ack(job.delivery_tag)
+            done.append(int(job.body.partition(b":")[0]))
+    except ClosedByBroker as closed:
+        assert closed.method.reply_code == 320
+    return done
+
+
+@pytest.mark.parametrize("event", ["follower stops", "leader stops", "handover"])
+def test_no_job_is_done_twice(steady, event):
+    leader, (follower, third) = steady.leader(), steady.followers()
+    publish(leader, "q", range(200))
+    worker = connect(follower.address).channel()
+    worker.call("basic.qos", prefetch_count=8)
+    worker.consume("q")
+    worker.await_ready("q", 192, timeout=PATIENCE)
+    with ThreadPoolExecutor() as pool:
+        done = pool.submit(work_until_closed, worker)
+        if event == "handover":
+            leader.ctl("cluster", "handover")
+        else:
+            (follower if event == "follower stops" else leader).stop()
+    await_service([third])
+    assert len(done.result()) >= 8 and done.result() + read(third, "q") == list(range(200))
+
+
+def test_the_former_leader_refuses_no_connection(steady):
+    leader = steady.leader()
+    with ThreadPoolExecutor() as pool:
+        handover = pool.submit(lambda: (leader.ctl("cluster", "handover"), steady.settle()))
+        while not handover.done():
+            socket.create_connection(leader.address, PATIENCE).close()
+            time.sleep(0.005)
+    assert handover.result() and steady.leader() is not leader
+
+
+@pytest.mark.parametrize("which", [0, 1])
+def test_a_stopping_leader_prefers_the_restarted_node(steady, which):
+    leader, restarted = steady.leader(), steady.followers()[which]
+    restarted.stop()
+    restarted.start()
+    steady.settle()
+    leader.stop()
+    assert steady.leader(without=leader) is restarted

@@ -1,0 +1,110 @@
+"""A planned stop lets clients finish their work."""
+import socket
+
+import pytest
+from all_protocols import start_node  # noqa: F401
+from management import eventually
+from shovel_tools import fill
+
+# ruff: noqa: F811
+
+pytestmark = pytest.mark.better
+
+
+@pytest.fixture
+def node(start_node):
+    """Its drain is longer than any test waits."""
+    node = start_node(shutdown={"drain": "300s"})
+    channel = node.amqp()
+    fill(channel, channel.queue("jobs", durable=True), range(5))
+    return node
+
+
+def begin_stop(node):
+    """Returns when the consumers are paused."""
+    def refuses():
+        with socket.socket() as probe:
+            return probe.connect_ex(node.daemon.address) != 0
+
+    witness = node.amqp()
+    node.daemon.terminate()
+    eventually(refuses)
+    # Each declaration passes through all event loops.
+    for _ in range(3):
+        witness.queue(exclusive=True)
+
+
+def start_worker(node):
+    worker = node.amqp()
+    worker.call("basic.qos", prefetch_count=2)
+    worker.consume("jobs")
+    worker.deliveries(2, timeout=60)
+    return worker
+
+
+def jobs_after_restart(node):
+    node.daemon.wait_exit()
+    node.daemon.start()
+    return "".join(node.amqp().bodies("jobs"))
+
+
+def test_a_worker_finishes_its_jobs_and_nobody_gets_new_ones(node):
+    worker, late, getter = start_worker(node), node.amqp(), node.amqp()
+    begin_stop(node)
+    late.consume("jobs", no_ack=True)
+    getter.send("basic.get", queue="jobs", no_ack=True)
+    fill(worker, "jobs", [9])
+    worker.ack(2, multiple=True)
+    worker.connection.closed_with(320, timeout=60)
+    assert jobs_after_restart(node) == "2349"
+
+
+def test_the_other_protocols_finish_too(node):
+    stomp, mqtt = node.stomp(), node.mqtt("device", keep=True)
+    stomp.subscribe("/amq/queue/jobs", ack="client", **{"prefetch-count": 1})
+    first = stomp.message()
+    link = node.amqp10().receiver("/queues/jobs", 1)
+    second = link.receive()
+    mqtt.subscribe("t")
+    node.mqtt().publish("t")
+    third = mqtt.receive(ack=False)
+    begin_stop(node)
+    stomp.call("ACK", id=first["ack"])
+    second.accept()
+    mqtt.ping()
+    mqtt.finish(third)
+    mqtt.expect_end(0x8B)
+    assert link.ended().condition == "amqp:connection:forced"
+    assert stomp.expect("ERROR")["message"] == "connection_forced"
+    assert jobs_after_restart(node) == "234"
+
+
+@pytest.mark.parametrize("kind", [{"exclusive": True}, {"durable": True}])
+def test_a_worker_still_gets_the_reply_to_a_new_request(node, kind):
+    worker, service = start_worker(node), node.amqp()
+    service.consume(service.queue("service", durable=True))
+    worker.consume(worker.queue("replies", **kind))
+    begin_stop(node)
+    worker.publish("", "service", reply_to="replies")
+    service.ack(service.delivery(timeout=60).delivery_tag)
+    service.publish("", "replies")
+    worker.ack(worker.delivery(timeout=60).delivery_tag, multiple=True)
+    assert jobs_after_restart(node) == "234"
+
+
+def test_a_second_signal_skips_the_wait(node):
+    worker = start_worker(node)
+    begin_stop(node)
+    node.daemon.terminate()
+    worker.connection.closed_with(320, timeout=60)
+    assert jobs_after_restart(node) == "01234"
+
+
+def test_the_wait_is_bounded(start_node):
+    node = start_node(shutdown={"drain": "100ms"})
+    channel = node.amqp()
+    fill(channel, channel.queue("jobs", durable=True), range(2))
+    start_worker(node)
+    node.daemon.terminate()
+    node.daemon.wait_log("see shutdown.drain")
+    assert jobs_after_restart(node) == "01"
