@@ -53,6 +53,8 @@ class Relay:
     def __init__(self, target):
         self.target = target
         self.sockets = []
+        # Holding one of these delays the bytes in that direction.
+        self.upstream, self.downstream = threading.Lock(), threading.Lock()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = self.listener.getsockname()
         threading.Thread(target=self._accept, daemon=True).start()
@@ -67,13 +69,15 @@ class Relay:
                     near.close()
                     continue
                 self.sockets += [near, far]
-                for ends in ((near, far), (far, near)):
+                for ends in ((near, far, self.upstream), (far, near, self.downstream)):
                     threading.Thread(target=self._copy, args=ends, daemon=True).start()
 
     @staticmethod
-    def _copy(source, sink):
+    def _copy(source, sink, gate):
         with contextlib.suppress(OSError):
             while data := source.recv(65536):
+                with gate:
+                    pass
                 sink.sendall(data)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)

@@ -72,12 +72,14 @@ LinkTime MigrationSource::advance(AmqpClient& client, bool may_consume) {
   // note_oldest_confirmed() misses confirms that come out of order, and skipped redeliveries.
   if (may_consume) confirmed_ = taken_;
   update_room();
-  const std::int64_t wanted = wanted_window();
+  // Messages that the destination has already need no room.
+  const std::int64_t wanted = std::max<std::int64_t>(wanted_window(), expects_forwarded() ? 1 : 0);
   if (is_consuming()) {
     has_consumed_ = true;
     const bool fits = capacity() >= window_;
     const bool is_exact = may_consume && room_includes_.messages == confirmed_.messages;
-    if (wanted >= 4 * window_ || (expects_retries_ && window_ > 1) || (!fits && is_exact)) {
+    if (wanted >= 4 * window_ || (expects_retries_ && window_ > 1) ||
+        (!fits && is_exact && (!expects_forwarded() || acknowledged_ != confirmed_.messages))) {
       wind_down(client);
     } else if (fits) {
       acknowledge(client);
@@ -117,6 +119,11 @@ bool MigrationSource::accept(ShovelMessage& message, bool redelivered) {
   largest_body_ = std::max<std::int64_t>(largest_body_, std::ssize(message.body));
   expects_retries_ = redelivered && find_header(message.properties, "x-delivery-count");
   return true;
+}
+
+void MigrationSource::note_skipped(const ShovelMessage& message) {
+  --taken_.messages;
+  taken_.body_bytes -= std::ssize(message.body);
 }
 
 void MigrationSource::note_oldest_confirmed(const ShovelMessage& message,

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <memory>
@@ -38,6 +39,11 @@ class MigrationSource final : public LinkSource {
 
   bool accept(ShovelMessage& message, bool redelivered) override;
   void note_oldest_confirmed(const ShovelMessage& message, const ShovelMessage* next) override;
+  void note_skipped(const ShovelMessage& message) override;
+  // A duplicate would take the room of another message.
+  bool remembers_unacked() const override {
+    return std::min(room_.messages, room_.body_bytes) < INT64_MAX / 2;
+  }
   std::uint16_t prefetch_limit() const override { return static_cast<std::uint16_t>(window_); }
 
   void update_room();

@@ -81,6 +81,7 @@ bool LinkSource::take(AmqpClient& client, const protocol::BasicDeliver& delivery
   if (!delivery.redelivered) forwarded_early_.clear();
   if (!forwarded_early_.empty() && forwarded_early_.extract(message_digest(message))) {
     forwards = false;
+    note_skipped(message);
     count_done();
   }
   if (!forwards) client.send(protocol::BasicAck{message.delivery_tag, false});
@@ -98,6 +99,7 @@ void LinkSource::confirm(AmqpClient* client, const ShovelMessage& message, bool 
   }
   if (was_oldest) {
     ack_up_to_ = message.delivery_tag;
+    if (remembers_unacked()) unacked_digests_.push_back(message_digest(message));
   } else {
     client->send(protocol::BasicAck{message.delivery_tag, false});
   }
@@ -109,10 +111,13 @@ void LinkSource::count_done() {
 }
 
 void LinkSource::flush(AmqpClient& client) {
+  unacked_digests_.clear();
   if (ack_up_to_ != 0) client.send(protocol::BasicAck{std::exchange(ack_up_to_, 0), true});
 }
 
 void LinkSource::forget_connection() {
+  for (std::string& digest : std::exchange(unacked_digests_, {}))
+    forwarded_early_.insert(std::move(digest));
   consumer_ = ConsumerState::kNone;
   ack_up_to_ = 0;
   stuck_before_ = 0;

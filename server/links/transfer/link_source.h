@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "server/links/transfer/link_context.h"
 #include "server/links/transfer/outbox.h"
@@ -82,6 +83,8 @@ class LinkSource {
 
  protected:
   bool is_consuming() const { return consumer_ == ConsumerState::kActive; }
+  // The source is expected to deliver messages again that the destination has already.
+  bool expects_forwarded() const { return !forwarded_early_.empty(); }
   // `tag`: empty lets the broker choose one. `arguments`: the entries of a table.
   void consume(AmqpClient& client, const std::string& queue, const std::string& tag,
                std::string arguments, const AmqpClient::OnRefusal& on_refusal = {});
@@ -99,6 +102,11 @@ class LinkSource {
   // The destination has confirmed the oldest message. `next`: the oldest one now, or null.
   virtual void note_oldest_confirmed(const ShovelMessage& /*message*/,
                                      const ShovelMessage* /*next*/) {}
+  // An accepted message is not forwarded after all, because the destination has it.
+  virtual void note_skipped(const ShovelMessage& /*message*/) {}
+  // Whether to recognise confirmed messages whose ack was not sent yet, after a lost connection. It
+  // costs a digest for each message.
+  virtual bool remembers_unacked() const { return false; }
   virtual std::uint16_t prefetch_limit() const { return context_.settings.prefetch; }
   void count_done();
 
@@ -113,6 +121,7 @@ class LinkSource {
   std::size_t consumer_prefetch_ = 0;
   std::size_t stuck_before_ = 0;  // of earlier consumers
   std::uint64_t ack_up_to_ = 0;
+  std::vector<std::string> unacked_digests_;  // of the messages up to that tag
 };
 
 }  // namespace leveret::server

@@ -4,7 +4,7 @@ import signal
 import pytest
 from management import EVERYTHING, QUICK_HASHES, Api, address_of, eventually
 from migration_tools import PASSWORD, Brokers
-from shovel_tools import FULL_AT_THREE, STREAM, await_state, definition, fill, put_shovel, status, take
+from shovel_tools import FULL_AT_THREE, STREAM, Relay, await_state, definition, fill, put_shovel, status, take, uri_of
 
 
 @pytest.fixture
@@ -265,3 +265,28 @@ def test_a_copy_does_not_expire_while_the_migration_runs(brokers):
     brokers.new("PUT", "queues/%2F/unused", {"durable": True})
     eventually(lambda: brokers.new.send("GET", "queues/%2F/unused")[0] == 404)
     assert brokers.new("GET", "queues/%2F/reports")["messages"] == 1
+
+
+def test_a_lost_connection_leaves_no_moved_message_behind_when_the_queue_is_full(brokers):
+    old, new = brokers.channel(brokers.old), brokers.channel(brokers.new)
+    old.queue("q", durable=True)
+    new.queue("q", durable=True, arguments=FULL_AT_THREE)
+    with Relay(brokers.old.daemon.address) as relay:
+        put_shovel(brokers.new, src_uri=uri_of(relay.address), dest_uri="amqp://?keep_routing=true&migration=true",
+                   src_queue="q", dest_queue="q")
+        await_state(brokers.new, "running")
+        # The message waits in the relay until it is the last that fits.
+        with relay.upstream:
+            with relay.downstream:
+                fill(old, "q", [3])
+                old.await_ready("q", 0, timeout=60)
+                fill(new, "q", [0, 1, 2])
+                await_state(brokers.new, "blocked", "full")
+            eventually(lambda: status(brokers.new)["pending"] == 1)
+            assert take(new, "q", 1) == [0]
+            eventually(lambda: status(brokers.new)["forwarded"] == 1)
+            relay.cut()
+        old.await_ready("q", 1, timeout=60)
+        relay.target = brokers.old.daemon.address
+        eventually(lambda: brokers.old("GET", "queues/%2F/q")["messages"] == 0)
+    assert new.bodies("q") == ["1", "2", "3"]
