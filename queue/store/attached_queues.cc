@@ -7,6 +7,12 @@
 
 namespace leveret::queue::store {
 
+void StoredQueue::written(MessageSeq seq) {
+  core().written(seq);
+  Effects none;
+  store_answered(none);
+}
+
 QueueKey AttachedQueues::attach(StoreId id, StoredQueue& queue) {
   const QueueKey key = id != 0 ? id : (QueueKey{1} << 63 | ++last_transient_);
   queues_[key] = &queue;

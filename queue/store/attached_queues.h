@@ -26,6 +26,8 @@ class StoredQueue {
   virtual MessageQueue& core() = 0;
   // Effects of something the store told the core; deliveries may be possible now.
   virtual void store_answered(Effects& effects) = 0;
+  // See MessageQueue::written(). By default, store_answered() follows.
+  virtual void written(MessageSeq seq);
 };
 
 // Names a queue in the store: its StoreId, or a number beyond those if nothing of it outlives a

@@ -28,7 +28,8 @@ class OpenRecord {
   bool close() { return std::exchange(store_, nullptr)->end_record(message_); }
   // Returns the places for QueueStore::write_held() and release(), and writes nothing. `apart`:
   // whether something that belongs to the message stands in another record.
-  std::vector<MessageTarget> hold(bool* apart = nullptr) {
+  // The result is valid until the next record begins.
+  const std::vector<MessageTarget>& hold(bool* apart = nullptr) {
     return std::exchange(store_, nullptr)->hold_record(apart);
   }
 

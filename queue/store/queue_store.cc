@@ -172,7 +172,7 @@ void QueueStore::settle_later(Key key, const Effect& effect) {
                    effect.journal_file);
 }
 
-std::vector<MessageTarget> QueueStore::hold_record(bool* apart) {
+const std::vector<MessageTarget>& QueueStore::hold_record(bool* apart) {
   Record& record = *records_[--open_records_];
   if (apart != nullptr) *apart = record.apart;
   for (const MessageTarget& target : record.targets) held_.hold(target.place, journal_file_);
@@ -215,11 +215,13 @@ void QueueStore::write_commit(const std::vector<HeldMessage>& messages,
     return;
   }
   const std::vector<QueueSeq> none;
+  std::vector<MessageTarget> targets;
   MessageRecordInfo info;
   info.published_wall_ms = parts_.clock->now_ms() + wall_minus_monotonic_;
   for (const HeldMessage& held : messages) {
     info.chain = {&held == &messages.front(), &held == &messages.back()};
-    batch_.add_message(info, held.message, held.targets, info.chain->is_last ? acks : none);
+    targets.assign(held.targets.begin(), held.targets.end());
+    batch_.add_message(info, held.message, targets, info.chain->is_last ? acks : none);
   }
 }
 
@@ -228,8 +230,7 @@ void QueueStore::release(const std::vector<MessageTarget>& targets) {
     const QueueSeq& place = target.place;
     const auto held = held_.release(place);
     if (!held) continue;
-    queues_.tell(place.queue,
-                 [&place](MessageQueue& core, Effects*) { core.written(MessageSeq(place.seq)); });
+    if (StoredQueue* queue = queues_.find(place.queue)) queue->written(MessageSeq(place.seq));
     if (held->settled) {
       add_settle(place.queue, place.seq, 1);
     } else if (held->again) {

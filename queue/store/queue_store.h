@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "protocol/base/clock.h"
 #include "queue/effects.h"
 #include "queue/paged_messages.h"
@@ -100,7 +102,7 @@ class QueueStore {
   // be pinned until then.
   struct HeldMessage {
     MessageRef message;
-    std::vector<MessageTarget> targets;
+    boost::container::small_vector<MessageTarget, 1> targets;
   };
   void write_commit(const std::vector<HeldMessage>& messages, const std::vector<QueueSeq>& acks);
   // Keeps the current journal file and the later ones, until unpin_journal() gets the result.
@@ -173,7 +175,7 @@ class QueueStore {
   friend class OpenRecord;
   void begin_record();
   bool end_record(const MessageRef& message);
-  std::vector<MessageTarget> hold_record(bool* apart);
+  const std::vector<MessageTarget>& hold_record(bool* apart);
   static void add_run(StoreId id, std::uint64_t seq, std::uint32_t count,
                       std::vector<SettleRun>* runs);
   void add_settle(StoreId id, std::uint64_t seq, std::uint32_t count) {

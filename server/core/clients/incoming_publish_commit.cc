@@ -8,7 +8,9 @@ Published IncomingPublish::give_to_commit(RoutedPublish& publish, const Routed& 
                                           std::uint64_t seq) {
   Commit own;
   Commit& work = publish.commit != nullptr ? *publish.commit : own;
-  work.publishes.push_back({publish.message, *publish.queues, std::move(publish.claims)});
+  work.publishes.push_back({publish.message,
+                            {publish.queues->begin(), publish.queues->end()},
+                            std::move(publish.claims)});
   if (publish.ledger != nullptr) work.publishes.back().queues.push_back(*publish.ledger);
   if (!routed.histories.empty()) {
     work.on_decided.emplace_back([routed, message = publish.message](Loop&, bool accepted) {

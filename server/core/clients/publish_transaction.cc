@@ -69,6 +69,7 @@ ErrorResult PublishTransaction::add_charged(queue::MessageRef message) {
 ErrorResult PublishTransaction::route(RoutedPublish publish, bool replies_at_commit) {
   if (auto error = incoming_.route(&publish, /*in_transaction=*/true)) return error;
   const std::vector<QueueId>& queues = *publish.queues;
+  if (pending_.empty()) pending_.reserve(last_size_);
   pending_.push_back({std::move(publish), queues, incoming_.routed_,
                       connection_.client().vhost()->routes, replies_at_commit});
   Pending& added = pending_.back();
@@ -148,6 +149,8 @@ Published PublishTransaction::commit(std::uint64_t seq, ClientConsumers& settlem
 
 bool PublishTransaction::move_to(Commit* work, const Callback<queue::MessageRef>& on_returned) {
   Loop& loop = connection_.loop();
+  constexpr std::size_t kReservedMax = 64;
+  last_size_ = std::min(pending_.size(), kReservedMax);
   std::vector<Pending> publishes = std::exchange(pending_, {});
   discard();
   for (Pending& pending : publishes) {

@@ -68,6 +68,7 @@ class PublishTransaction {
   IncomingPublish& incoming_;
   Connection& connection_;
   std::vector<Pending> pending_;
+  std::size_t last_size_ = 0;  // Most clients commit the same number of messages each time.
   std::uint64_t bytes_ = 0;
   std::uint64_t first_bytes_ = 0;
 };

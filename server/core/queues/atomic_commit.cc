@@ -15,14 +15,37 @@ namespace leveret::server {
 
 namespace {
 
-// A commit from its start to its outcome. Pending steps own it. It is used on the client's loop,
+std::uint64_t bytes_of_commit(const Commit& commit) {
+  std::uint64_t bytes = 0;
+  for (const Commit::Publish& publish : commit.publishes)
+    bytes += publish.message->footprint() + publish.queues.size() * kBytesPerPlace;
+  return bytes;
+}
+
+// A commit that only publishes to the queues of one loop runs there, which saves two thread
+// switches.
+std::uint16_t loop_for_commit(const Commit& commit) {
+  const std::uint16_t own = commit.from.loop;
+  if (!commit.settlements.empty() || !commit.on_decided.empty()) return own;
+  std::optional<std::uint16_t> only;
+  for (const Commit::Publish& publish : commit.publishes) {
+    if (publish.claims) return own;
+    for (const QueueId& id : publish.queues) {
+      if (std::exchange(only, id.loop).value_or(id.loop) != id.loop) return own;
+    }
+  }
+  return only.value_or(own);
+}
+
+// A commit from its start to its outcome. Pending steps own it. It is used on one loop,
 // except that a ShareStep uses its share and reads commit_.
 class RunningCommit : public std::enable_shared_from_this<RunningCommit> {
  public:
   RunningCommit(Loop& loop, Commit commit)
       : loop_(loop), commit_(std::move(commit)), shares_(loop.loops().count()) {}
 
-  Published start();
+  // With `always_mails`, even an outcome that is known at once is sent.
+  Published start(bool always_mails);
 
  private:
   using Step = void (RunningCommit::*)();
@@ -79,14 +102,15 @@ class RunningCommit : public std::enable_shared_from_this<RunningCommit> {
   bool has_ended_at_once_ = false;
 };
 
-Published RunningCommit::start() {
+Published RunningCommit::start(bool always_mails) {
+  is_starting_ = !always_mails;
+  bytes_ = bytes_of_commit(commit_);
   // They must fit into one record, beside the largest message.
   constexpr std::size_t kStoredAcksMax = 10'000'000;
   first_key_ = commit_.publishes.size();
   for (std::size_t i = 0; i < first_key_; ++i) {
     const Commit::Publish& publish = commit_.publishes[i];
     for (const QueueId& id : publish.queues) shares_[id.loop].add(i, id);
-    bytes_ += publish.message->footprint() + publish.queues.size() * kBytesPerPlace;
     if (publish.claims) is_taken_.resize(first_key_);
   }
   settles_one_queue_ = commit_.settlements.size() == 1;
@@ -308,14 +332,23 @@ void RunningCommit::refuse() {
 void RunningCommit::answer() {
   const PublishedMail outcome{commit_.from, commit_.seq, is_accepted_, bytes_};
   if (answers_after_sync_ && commit_.seq != 0) return journal_of(loop_).send_when_durable(outcome);
-  if (!is_starting_) return loop_.tell(loop_.index(), outcome);
+  if (!is_starting_) return loop_.tell(commit_.from.loop, outcome);
   has_ended_at_once_ = true;
 }
 
 }  // namespace
 
 Published commit_atomically(Loop& loop, Commit commit) {
-  return std::make_shared<RunningCommit>(loop, std::move(commit))->start();
+  const std::uint16_t home = loop_for_commit(commit);
+  if (home == loop.index())
+    return std::make_shared<RunningCommit>(loop, std::move(commit))->start(/*always_mails=*/false);
+  const Published published{.bytes_under_way = bytes_of_commit(commit),
+                            .outcomes = commit.seq == 0 ? 0U : 1U};
+  const Task ordered = std::exchange(commit.on_ordered, nullptr);
+  const auto running = std::make_shared<RunningCommit>(loop.loops().at(home), std::move(commit));
+  loop.send(home, Task([running](Loop&) { running->start(/*always_mails=*/true); }));
+  if (ordered) ordered(loop);
+  return published;
 }
 
 }  // namespace leveret::server

@@ -5,6 +5,8 @@
 #include <memory>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "exchange/types/deduplication_claims.h"
 #include "queue/amendment.h"
 #include "queue/store/message_record.h"
@@ -17,7 +19,7 @@ namespace leveret::server {
 struct Commit {
   struct Publish {
     queue::MessageRef message;
-    std::vector<QueueId> queues;
+    boost::container::small_vector<QueueId, 1> queues;
     std::shared_ptr<exchange::DeduplicationClaims> claims = {};
   };
   struct Settlement : SettleMail {
@@ -40,7 +42,7 @@ struct Commit {
 //
 //   1. The queues reserve room. If one of them cannot, nothing takes effect.
 //   2. The queues take the messages, but do not deliver the stored ones.
-//   3. `loop` writes all messages and acks as one chain of records, and waits for the sync.
+//   3. One loop writes all messages and acks as one chain of records, and waits for the sync.
 //   4. The queues deliver the messages and apply the settlements.
 //
 // Rejections and requeues are not part of the chain, so a crash can undo them alone. The outcome

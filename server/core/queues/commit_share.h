@@ -30,7 +30,11 @@ class CommitShare {
   // What the queues have dropped as duplicates.
   enum class Duplicates : std::uint8_t { kNone, kOfWritten, kOfUnwritten };
 
-  void add(std::size_t publish, const QueueId& queue) { copies_.push_back({publish, queue}); }
+  void add(std::size_t publish, const QueueId& queue) {
+    constexpr std::size_t kUsualCopies = 12;
+    if (copies_.empty()) copies_.reserve(kUsualCopies);
+    copies_.push_back({publish, queue});
+  }
   void add(Commit::Settlement settlement);
   void drop_settlements() { settlements_.clear(); }
   const std::vector<Copy>& copies() const { return copies_; }

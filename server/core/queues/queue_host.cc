@@ -257,6 +257,13 @@ void QueueHost::store_answered(queue::Effects& effects) {
   resume_deliveries();
 }
 
+void QueueHost::written(MessageSeq seq) {
+  loop_.assert_home();
+  core_.written(seq);
+  // A needless pump would cost a commit one more loop iteration.
+  if (dispatcher_->has_consumers() || is_awaited()) resume_deliveries();
+}
+
 void QueueHost::resume_deliveries() {
   loop_.assert_home();
   gets_.serve();

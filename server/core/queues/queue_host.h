@@ -182,6 +182,7 @@ class QueueHost final : public queue::store::StoredQueue {
   queue::store::QueueStore::Key store_key() const { return store_key_; }
   queue::MessageQueue& core() override { return core_; }
   void store_answered(queue::Effects& effects) override;
+  void written(MessageSeq seq) override;
   std::uint64_t bytes_in_memory() const { return core_.bytes_in_memory(); }
   std::uint64_t backlog_bytes() const { return core_.backlog_bytes(); }
   // Whether somebody would take a message now, if it were in memory.
