@@ -135,6 +135,7 @@ class QueueStore {
   // Anything that when_durable() was told since the last write_turn(), or at all.
   bool turn_waits() const { return !waits_of_turn_.empty(); }
   bool waits() const { return !waits_.empty() || !waits_of_turn_.empty(); }
+  std::size_t wait_count() const { return waits_.size() + waits_of_turn_.size(); }
   // What waits runs. Call when the durable position has moved.
   void run_durable(JournalPosition durable);
   // Nothing will be durable any more.

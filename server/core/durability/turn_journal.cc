@@ -30,7 +30,8 @@ TurnJournal::TurnJournal(Loop& loop, CommitPoint& commit_point,
 void TurnJournal::confirm() {
   const Traffic& traffic = loop_.traffic();
   // The second socket is the consumer that acknowledges the previous message.
-  const bool alone = traffic.sockets <= 2 && !waits();
+  const bool alone =
+      traffic.sockets <= 2 && confirms_.empty() && store_->wait_count() == commits_of_turn_;
   quiet_turn_ = !traffic.mail && traffic.is_small() && (alone || traffic.only_confirms);
   run_durable();
 }
@@ -77,6 +78,7 @@ bool TurnJournal::write() {
     written_turns_.push_back({*position, first_confirm_us_, confirms_of_turn_.size()});
   }
   confirms_of_turn_.clear();
+  commits_of_turn_ = 0;
   if (waited_for && commit_point_.syncs_for_confirms()) {
     needs_sync_ = true;
   } else {

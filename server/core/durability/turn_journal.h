@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -38,8 +39,13 @@ class TurnJournal {
   // if it never will be.
   void send_when_durable(PublishedMail mail);
   bool has_pending_confirms() const { return !confirms_.empty() || !confirms_of_turn_.empty(); }
-  // How many such mails this turn has brought.
-  std::size_t confirms_of_turn() const { return confirms_of_turn_.size(); }
+  // As QueueStore::when_durable(), for a commit whose client waits like that of a confirm.
+  void when_commit_is_durable(std::function<void(bool)> then) {
+    ++commits_of_turn_;
+    store_->when_durable(std::move(then));
+  }
+  // How many such mails and commits this turn has brought.
+  std::size_t confirms_of_turn() const { return confirms_of_turn_.size() + commits_of_turn_; }
   // From the first of a turn's calls of send_when_durable() to the sending, for each of them.
   const TimeHistogram& confirm_times() const { return confirm_times_; }
   // The store has failed: nothing is confirmed any more.
@@ -74,6 +80,7 @@ class TurnJournal {
   CommitPoint& commit_point_;
   const std::unique_ptr<queue::store::QueueStore> store_;
   std::vector<PublishedMail> confirms_of_turn_;
+  std::size_t commits_of_turn_ = 0;
   std::int64_t first_confirm_us_ = 0;  // of this turn
   std::deque<std::pair<CommitPoint::Position, PublishedMail>> confirms_;
   std::deque<WrittenTurn> written_turns_;

@@ -161,7 +161,7 @@ void RunningCommit::report(Loop& home, bool succeeded) {
 
 void RunningCommit::after_sync(Step next) {
   if (store_of(loop_).failed()) return refuse();
-  store_of(loop_).when_durable([self = shared_from_this(), next](bool durable) {
+  journal_of(loop_).when_commit_is_durable([self = shared_from_this(), next](bool durable) {
     durable ? ((*self).*next)() : self->refuse();
   });
 }
