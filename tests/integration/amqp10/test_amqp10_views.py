@@ -35,7 +35,7 @@ def test_a_connection_shows_its_sessions_and_links(api, connect, connect10):
     assert [len(api("GET", f"connections?protocol={name}")) for name in ("amqp", "amqp10")] == [2, 1]
     path = "connections/" + quote(listed["name"])
     busy, idle = api("GET", path + "/sessions")
-    assert busy.items() >= {"channel_number": 0, "handle_max": 255, "next_incoming_id": 2,
+    assert busy.items() >= {"channel_number": 0, "handle_max": 4095, "next_incoming_id": 2,
                             "outgoing_unsettled_deliveries": 2}.items()
     assert (idle["incoming_links"], idle["outgoing_links"]) == ([], [])
     keys = "link_name", "target_address", "snd_settle_mode", "delivery_count", "unconfirmed_messages"

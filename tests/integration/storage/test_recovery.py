@@ -84,6 +84,8 @@ def test_messages_without_a_definition_go_to_lost_and_found(daemon, confirming, 
     for kind in ("classic", "stream"):
         channel.queue(f"doomed-{kind}", durable=True, arguments={"x-queue-type": kind})
         send(channel, f"doomed-{kind}", kind)
+    # The journal alone does not show that a message belongs to a stream.
+    eventually(lambda: any(path.stat().st_size for path in daemon.data.glob("stream-*.log")))
     daemon.stop()
     for path in daemon.data.glob("definitions*"):
         if loss == "deleted":
