@@ -18,6 +18,14 @@ std::int64_t AckTimeouts::shortest_ms() const {
   return shortest;
 }
 
+std::optional<OverdueDelivery> AckTimeouts::check(MonotonicMs now,
+                                                  const UnackedDeliveries::Entry& entry) const {
+  const std::int64_t age_ms = static_cast<std::uint32_t>(now) - entry.delivered_at;
+  const auto at = watches_.find({entry.consumer, entry.queue});
+  if (at == watches_.end() || age_ms < at->second.timeout_ms) return std::nullopt;
+  return OverdueDelivery{entry.tag, at->second, entry.consumer};
+}
+
 std::optional<OverdueDelivery> AckTimeouts::find_overdue(MonotonicMs now,
                                                          const UnackedDeliveries& unacked) const {
   const std::int64_t shortest = shortest_ms();
@@ -26,8 +34,7 @@ std::optional<OverdueDelivery> AckTimeouts::find_overdue(MonotonicMs now,
     const std::int64_t age_ms = static_cast<std::uint32_t>(now) - entry.delivered_at;
     // All later deliveries are younger.
     if (age_ms < shortest) return true;
-    const auto at = watches_.find({entry.consumer, entry.queue});
-    if (at != watches_.end() && age_ms >= at->second.timeout_ms) overdue = {entry.tag, at->second};
+    overdue = check(now, entry);
     return overdue.has_value();
   });
   return overdue;

@@ -20,6 +20,8 @@ struct AckWatch {
 struct OverdueDelivery {
   std::uint64_t delivery_tag = 0;
   AckWatch watch;
+  ConsumerKey consumer = 0;
+  std::uint64_t transaction = 0;  // the open one that has its settlement
 };
 
 // The times within which the deliveries of one channel must be acknowledged.
@@ -33,6 +35,9 @@ class AckTimeouts {
     std::erase_if(watches_, [&](const auto& item) { return is_gone(item.first.first); });
   }
 
+  // Empty if the delivery still has time.
+  std::optional<OverdueDelivery> check(MonotonicMs now,
+                                       const UnackedDeliveries::Entry& entry) const;
   // The oldest delivery whose time is over.
   std::optional<OverdueDelivery> find_overdue(MonotonicMs now,
                                               const UnackedDeliveries& unacked) const;

@@ -374,6 +374,7 @@ void ClientConsumers::settle_oldest(const std::set<ConsumerKey>& keys, Kind kind
 }
 
 void ClientConsumers::return_all(Connection::LoopSet* loops, bool blameless) {
+  blameless |= std::ranges::any_of(deferred_, &Deferred::was_refused);
   rollback();
   self_.reset();
   undecided_commits_ = 0;
@@ -421,6 +422,22 @@ void ClientConsumers::check_within(MonotonicMs time) {
   });
 }
 
+std::optional<OverdueDelivery> ClientConsumers::find_overdue() const {
+  const MonotonicMs now = connection_.loop().now();
+  // A JMS client accepts a message in its transaction before the work begins. In AMQP 0-9-1, an
+  // uncommitted ack ends the timeout.
+  for (const Deferred& pending : deferred_) {
+    if (pending.transaction == 0) break;
+    for (const Entry& entry : pending.entries) {
+      auto overdue = timeouts_->check(now, entry);
+      if (!overdue) continue;
+      overdue->transaction = pending.transaction;
+      return overdue;
+    }
+  }
+  return timeouts_->find_overdue(now, unacked_);
+}
+
 void ClientConsumers::check_timeouts() {
   timer_ = {};
   if (holds_nothing())
@@ -430,7 +447,7 @@ void ClientConsumers::check_timeouts() {
   if (connection_.is_paused()) return check_within(kSoonMs);
   const Loop& loop = connection_.loop();
   const MonotonicMs began = loop.clock().now_ms();
-  if (const auto overdue = timeouts_->find_overdue(loop.now(), unacked_)) {
+  if (const auto overdue = find_overdue()) {
     check_within(kSoonMs);
     return connection_.on_ack_timeout(channel_, *overdue);
   }

@@ -160,6 +160,7 @@ class ClientConsumers : public ListedChannel {
     Entries entries;
     std::shared_ptr<const queue::Amendment> amendment = {};
     std::uint64_t transaction = 0;  // for a protocol that has several at a time
+    bool was_refused = false;  // Its commit has failed, so no delivery limit counts the return.
   };
   void defer(Deferred settlement);
   void defer(Kind kind, const Entries& entries) { defer({kind, entries}); }
@@ -192,6 +193,7 @@ class ClientConsumers : public ListedChannel {
   std::int64_t watch(ConsumerKey key, const QueueId& queue, AckWatch terms);
   void check_within(MonotonicMs time);
   void check_timeouts();
+  std::optional<OverdueDelivery> find_overdue() const;
 
   Connection& connection_;
   const ChannelId channel_;

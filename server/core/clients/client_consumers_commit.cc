@@ -57,9 +57,10 @@ void ClientConsumers::move_deferred_to(Commit* work, std::uint64_t transaction) 
             if (self && pending.kind == Kind::kAck)
               (*self)->counts_[Count::kAck] += pending.entries.size();
           } else if (self) {
-            (*self)->defer(std::move(pending));
+            pending.was_refused = true;
+            (*self)->deferred_.push_back(std::move(pending));
           } else {
-            settle_deliveries(loop, Kind::kRequeue, pending.entries);
+            settle_deliveries(loop, Kind::kRelease, pending.entries);
           }
         }
       });

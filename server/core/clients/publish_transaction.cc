@@ -73,7 +73,9 @@ ErrorResult PublishTransaction::route(RoutedPublish publish, bool replies_at_com
   pending_.push_back({std::move(publish), queues, incoming_.routed_,
                       connection_.client().vhost()->routes, replies_at_commit});
   Pending& added = pending_.back();
-  if (incoming_.exchange_.empty() && !added.publish.replied) note_missing(&added.missing);
+  added.requires_all = incoming_.require_all_ && !incoming_.extra_keys_.empty();
+  if (incoming_.exchange_.empty() && !added.requires_all && !added.publish.replied)
+    note_missing(&added.missing);
   if (std::exchange(added.publish.claims, nullptr)) added.route_again = incoming_.route_again();
   return std::nullopt;
 }
@@ -100,12 +102,14 @@ void PublishTransaction::find_queues_again(std::vector<Pending>* publishes) cons
     const bool had_queues = !pending.queues.empty();
     const auto [since, fresh] = replaced.try_emplace(version);
     if (fresh) since->second = now.replaced_since(*pending.routes);
-    std::erase_if(pending.queues, [&replaced = since->second](QueueId& queue) {
-      const auto at = replaced.find(queue);
-      if (at == replaced.end()) return false;
-      if (at->second) queue = *at->second;
-      return !at->second;
-    });
+    const std::size_t lost =
+        std::erase_if(pending.queues, [&replaced = since->second](QueueId& queue) {
+          const auto at = replaced.find(queue);
+          if (at == replaced.end()) return false;
+          if (at->second) queue = *at->second;
+          return !at->second;
+        });
+    pending.has_lost_queue |= lost > 0;
     std::erase_if(pending.missing, [&](const std::string& name) {
       const auto queue = now.find_queue(name);
       if (queue) pending.queues.push_back(*queue);
@@ -161,6 +165,9 @@ bool PublishTransaction::move_to(Commit* work, const Callback<queue::MessageRef>
     pending.publish.mandatory &= incoming_.terms_.returns_duplicates || !pending.routed.duplicate;
   }
   find_queues_again(&publishes);
+  if (std::ranges::any_of(publishes,
+                          [](const Pending& it) { return it.requires_all && it.has_lost_queue; }))
+    return false;
   work->publishes.reserve(publishes.size());
   for (Pending& pending : publishes) {
     RoutedPublish& publish = pending.publish;

@@ -59,6 +59,8 @@ class PublishTransaction {
     std::vector<std::string> missing = {};
     // Set if a deduplicating exchange is on its route. That exchange decides at the commit.
     IncomingPublish::RouteAgain route_again = {};
+    bool requires_all = false;  // of several keys
+    bool has_lost_queue = false;
   };
 
   ErrorResult route(RoutedPublish publish, bool replies_at_commit);

@@ -471,7 +471,9 @@ void Amqp10Connection::on_consumer_cancelled(const CancelMail& mail) {
 }
 
 void Amqp10Connection::on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue) {
-  sessions_.at(channel.value)->overdue().requeue(overdue);
+  Session& session = *sessions_.at(channel.value);
+  if (overdue.transaction != 0) return transactions().time_out(session, overdue);
+  session.overdue().requeue(overdue);
 }
 
 bool Amqp10Connection::has_reply_address(const ChannelAddress& address,

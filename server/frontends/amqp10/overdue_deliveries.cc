@@ -11,11 +11,10 @@ void OverdueDeliveries::requeue(const OverdueDelivery& oldest) {
   // For a client that grants credit and never settles.
   constexpr std::size_t kRememberedMax = 100'000;
   ClientConsumers& consumers = session_.consumers();
-  const Connection& connection = session_.connection();
-  const MonotonicMs now = connection.loop().now();
+  const MonotonicMs now = session_.connection().loop().now();
   ClientConsumers::Entries first;
   consumers.unacked().take(oldest.delivery_tag, &first);
-  const ConsumerKey key = first.front().consumer;
+  const ConsumerKey key = oldest.consumer;
   std::vector<std::uint64_t> tags{oldest.delivery_tag};
   consumers.unacked().find_oldest([&](const ClientConsumers::Entry& entry) {
     if (static_cast<std::uint32_t>(now) - entry.delivered_at < oldest.watch.timeout_ms) return true;
@@ -28,21 +27,34 @@ void OverdueDeliveries::requeue(const OverdueDelivery& oldest) {
     consumers.unacked().take(tag, &others);
     consumer_of_[tag] = key;
   }
-  const bool is_new =
-      paused_.insert_or_assign(key, Paused{tags.back(), oldest.watch.timeout_ms, now}).second;
-  if (is_new) {
-    set_paused(key, true);
-    log_of(LogArea::kConnection)
-        .warn(
-            "connection {} ({}): delivery acknowledgement timed out after {} ms for consumer '{}' "
-            "of queue '{}', and its overdue messages are requeued; settle sooner, grant less "
-            "credit, or raise the consumer timeout",
-            connection.name(), connection.client().user(), oldest.watch.timeout_ms,
-            oldest.watch.consumer_tag, oldest.watch.queue);
-  }
+  const bool is_new = pause(oldest, tags.back());
   // Only the oldest counts as failed. The others were probably just prefetched.
   consumers.settle(is_new ? SettleMail::Kind::kFail : SettleMail::Kind::kUnprocessed, first);
   consumers.settle(SettleMail::Kind::kUnprocessed, others);
+}
+
+bool OverdueDeliveries::pause(const OverdueDelivery& oldest, std::uint64_t last_tag) {
+  const Connection& connection = session_.connection();
+  const Paused paused{last_tag, oldest.watch.timeout_ms, connection.loop().now(),
+                      oldest.transaction};
+  if (!paused_.insert_or_assign(oldest.consumer, paused).second) return false;
+  set_paused(oldest.consumer, true);
+  log_of(LogArea::kConnection)
+      .warn(
+          "connection {} ({}): delivery acknowledgement timed out after {} ms for consumer '{}' "
+          "of queue '{}', and its overdue messages are requeued; settle sooner, grant less "
+          "credit, or raise the consumer timeout",
+          connection.name(), connection.client().user(), oldest.watch.timeout_ms,
+          oldest.watch.consumer_tag, oldest.watch.queue);
+  return true;
+}
+
+void OverdueDeliveries::on_transaction_ended(std::uint64_t transaction) {
+  std::erase_if(paused_, [&](const auto& entry) {
+    if (entry.second.transaction != transaction) return false;
+    set_paused(entry.first, false);
+    return true;
+  });
 }
 
 bool OverdueDeliveries::settle(std::uint64_t first_tag, std::uint64_t last_tag) {

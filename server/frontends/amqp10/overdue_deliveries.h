@@ -22,6 +22,10 @@ class OverdueDeliveries {
   bool empty() const { return consumer_of_.empty(); }
   // Requeues all overdue deliveries of the consumer that has this one.
   void requeue(const OverdueDelivery& oldest);
+  // Pauses the consumer until `last_tag` is settled or the transaction ends. Returns false if it
+  // was paused already.
+  bool pause(const OverdueDelivery& oldest, std::uint64_t last_tag);
+  void on_transaction_ended(std::uint64_t transaction);
   // The client has sent an outcome for these tags. Returns whether any of them was overdue.
   bool settle(std::uint64_t first_tag, std::uint64_t last_tag);
   // Resumes the links whose client has settled none of them for another timeout.
@@ -32,6 +36,7 @@ class OverdueDeliveries {
     std::uint64_t last_tag = 0;
     MonotonicMs timeout_ms = 0;
     MonotonicMs since = 0;
+    std::uint64_t transaction = 0;
   };
 
   void set_paused(ConsumerKey key, bool paused) const;

@@ -95,7 +95,9 @@ MaybeError Transactions::prepare(Id id, Commit* work) {
   };
   for (auto& [session, part] : transaction.parts) {
     if (problem.empty() && !part.publishes.move_to(work, on_returned))
-      problem = "the content rules for one of its messages exceed the work limit";
+      problem =
+          "one of its messages has lost a required recipient, or its content rules exceed the work "
+          "limit";
   }
   if (!problem.empty()) {
     roll_back(id);
@@ -121,6 +123,7 @@ void Transactions::erase(Id id) {
   for (const auto& [session, part] : open_.at(id).parts) {
     SessionState& state = sessions_.at(session);
     state.transactions.erase(id);
+    session->overdue().on_transaction_ended(id);
     if (!part.answers.empty())
       std::erase_if(state.unsettled, [id](const auto& entry) { return entry.second == id; });
   }
@@ -134,12 +137,22 @@ void Transactions::roll_back(Id id) {
   erase(id);
 }
 
+void Transactions::time_out(Session& session, const OverdueDelivery& overdue) {
+  doom(overdue.transaction, "one of its deliveries was requeued after the consumer timeout");
+  // An unsettled delivery only leaves the transaction here, and is requeued at the next check.
+  if (!sessions_.at(&session).unsettled.contains(overdue.delivery_tag))
+    session.overdue().pause(overdue, overdue.delivery_tag);
+  return_deliveries(overdue.transaction, session);
+}
+
 void Transactions::return_deliveries(Id id, Session& session) {
   ClientConsumers& consumers = session.consumers();
   const auto& unsettled = sessions_.at(&session).unsettled;
   ClientConsumers::Entries kept;
   ClientConsumers::Entries returned;
+  bool is_blameless = connection_.is_interrupted();
   for (const ClientConsumers::Deferred& pending : consumers.take_deferred(id)) {
+    is_blameless |= pending.was_refused;
     for (const ClientConsumers::Entry& entry : pending.entries) {
       const bool stays = unsettled.contains(entry.tag) && consumers.find(entry.consumer) != nullptr;
       (stays ? kept : returned).push_back(entry);
@@ -149,9 +162,7 @@ void Transactions::return_deliveries(Id id, Session& session) {
   for (const ClientConsumers::Entry& entry : returned) {
     if (entry.queue.loop != connection_.loop().index()) connection_.note_returned(entry.queue.loop);
   }
-  consumers.settle(
-      connection_.is_interrupted() ? SettleMail::Kind::kRelease : SettleMail::Kind::kFail,
-      returned);
+  consumers.settle(is_blameless ? SettleMail::Kind::kRelease : SettleMail::Kind::kFail, returned);
 }
 
 void Transactions::roll_back_all_of(const Link& coordinator) {

@@ -54,6 +54,8 @@ class Transactions {
            const ClientConsumers::Entries& entries);
   // The client has settled these deliveries.
   void note_settled(Session& session, std::uint64_t first_tag, std::uint64_t last_tag);
+  // Returns the deliveries that overdue.transaction has in this session, and dooms it.
+  void time_out(Session& session, const OverdueDelivery& overdue);
   // The transaction can only be rolled back. `reason` must be a constant.
   void doom(Id id, std::string_view reason) { open_.at(id).doomed_because = reason; }
 

@@ -73,6 +73,9 @@ Handled Deliveries::on_settlement(const wire::Frame& frame) {
     if (frame.read_flag("requeue", &requeues).has_value()) requeues = true;
     settlement.kind = requeues ? SettleMail::Kind::kNack : SettleMail::Kind::kReject;
   }
+  // After UNSUBSCRIBE the message is back in its queue. A commit that would remove it must fail.
+  if (transaction != nullptr && settlement.kind != SettleMail::Kind::kNack)
+    return session_.transactions().add(*transaction, settlement);
   // An asynchronous handler may finish after UNSUBSCRIBE. Many clients disconnect at any ERROR, so
   // only one that waits for a receipt gets it.
   if (session_.subscriptions().find(settlement.delivery.subscription) == nullptr)

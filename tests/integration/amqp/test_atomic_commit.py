@@ -45,6 +45,38 @@ def test_a_refused_commit_has_no_effect_and_keeps_no_room(node):
     assert depths(node, ["jobs", "a", "small"]) == [19, 1, 3]
 
 
+def test_a_refused_commit_does_not_count_against_a_delivery_limit(node):
+    other = node.amqp()
+    other.call("queue.delete", queue="jobs")
+    fill(other, other.queue("jobs", durable=True, arguments={"x-queue-type": "quorum", "x-delivery-limit": 1}), [1])
+    for _ in range(3):
+        begin_move(node, 4 * ["small"]).refused("tx.commit", 406)
+        other.await_ready("jobs", 1)
+
+
+def test_a_commit_is_refused_if_a_required_recipient_is_gone(node):
+    channel = begin_move(node, [])
+    channel.publish("", "a", headers={"BCC": ["b"], "x-require-all": True})
+    channel.call("basic.qos")
+    node.amqp().call("queue.delete", queue="b")
+    channel.refused("tx.commit", 406)
+    node.amqp().await_ready("jobs", 20)
+    assert depths(node, ["a"]) == [0]
+
+
+def test_a_stomp_commit_fails_if_its_ack_came_after_unsubscribe(node):
+    client = node.stomp()
+    client.call("SUBSCRIBE", id="s", destination="/amq/queue/a", ack="client-individual")
+    fill(node.amqp(), "a", [1])
+    job = client.message()
+    client.call("UNSUBSCRIBE", id="s")
+    client.send("BEGIN", transaction="t")
+    client.send("ACK", id=job["ack"], transaction="t")
+    client.send("SEND", destination="/amq/queue/b", transaction="t")
+    client.refused("COMMIT", transaction="t")
+    assert depths(node, ["a", "b"]) == [1, 0]
+
+
 def test_messages_that_a_consumer_takes_need_no_room(node):
     consumer = node.amqp()
     consumer.consume("small")

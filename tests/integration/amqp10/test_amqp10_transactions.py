@@ -142,3 +142,16 @@ def test_a_job_that_has_timed_out_cannot_be_committed(node):
 
 def test_a_distributed_transaction_is_refused(node):
     assert Worker(node).control("declare", global_id=b"xid").error.condition == "amqp:not-implemented"
+
+
+@pytest.mark.parametrize("settled", [True, False])
+def test_the_consumer_timeout_runs_until_the_commit(node, settled):
+    node.other.call("queue.delete", queue="jobs")
+    fill(node.other, node.other.queue("jobs", durable=True, arguments={"x-consumer-timeout": 500}), [1])
+    worker = Worker(node)
+    job, txn = worker.raw.expect("transfer"), worker.declare()
+    worker.settle(txn, job, settled=settled)
+    worker.send(txn)
+    assert node.other.get_soon("jobs", no_ack=True).redelivered
+    assert worker.discharge(txn) == "amqp:transaction:rollback"
+    assert node.other.ready("results") == 0
