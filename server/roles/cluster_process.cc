@@ -312,8 +312,14 @@ void ClusterProcess::drain_own_clients() {
   // This node must not be elected meanwhile.
   loops_.env().post([this] { node_.prepare_stop([] {}); });
   Loop& loop = loops_.ports_loop();
-  loop.call_at(loop.now() + configuration_.current().settings.drain_ms + kMarginMs,
-               [this](Loop&) { leave_as_follower(); });
+  loop.call_at(loop.now() + configuration_.current().settings.drain_ms + kMarginMs, [this](Loop&) {
+    if (drains_own_clients_)
+      log_of(LogArea::kCluster)
+          .warn(
+              "the clients of this node have not finished in time, and consumers with automatic "
+              "acks may lose messages; see shutdown.drain");
+    leave_as_follower();
+  });
   // The process ends without destroying this object.
   start_thread("drain", [this] {
     HttpRequest request;
@@ -327,7 +333,9 @@ void ClusterProcess::drain_own_clients() {
           .info("the leader has not answered the request to close this node's clients: {}",
                 error.what());
     }
-    on_ports_loop([this] { leave_as_follower(); });
+    loops_.post_to_relay([this](Relay& relay) {
+      relay.when_delivered([this] { on_ports_loop([this] { leave_as_follower(); }); });
+    });
   }).detach();
 }
 

@@ -47,6 +47,25 @@ def test_no_job_is_done_twice(steady, event):
     assert len(done.result()) >= 8 and done.result() + read(third, "q") == list(range(200))
 
 
+@pytest.mark.parametrize("stopping", ["follower", "leader"])
+def test_a_slow_consumer_without_acks_gets_what_was_sent(steady, stopping):
+    leader, (follower, third) = steady.leader(), steady.followers()
+    publisher, slow = connect(leader.address).channel(), connect(follower.address).channel()
+    slow.consume(slow.queue("q", durable=True), no_ack=True)
+    for _ in range(20):
+        publisher.publish("", "q", bytes(100_000), delivery_mode=2)
+    publisher.ready("q")
+    received = []
+    with ThreadPoolExecutor() as pool, pytest.raises(ClosedByBroker):
+        pool.submit((follower if stopping == "follower" else leader).stop)
+        time.sleep(2)
+        slow.send("basic.qos")
+        while True:
+            received.append(slow.delivery(timeout=PATIENCE))
+    await_service([third])
+    assert len(received) + connect(third.address).channel().ready("q") == 20
+
+
 def test_the_former_leader_refuses_no_connection(steady):
     leader = steady.leader()
     with ThreadPoolExecutor() as pool:

@@ -11,6 +11,8 @@ namespace leveret::server {
 struct ClientDrain::Work {
   // Deliveries, bytes or connections. It matters only whether the sum changes, and whether it is 0.
   std::uint64_t left = 0;
+  std::uint64_t unsent_bytes = 0;  // for consumers without acks; also counted in `left`
+  std::uint64_t handshakes = 0;
   std::set<QueueId> needed;
 };
 
@@ -35,7 +37,7 @@ void ClientDrain::begin(Stage stage, MonotonicMs limit_ms, Then then) {
   then_ = std::move(then);
   stuck_ = 0;
   idle_polls_ = 0;
-  progress_at_ = control_.now();
+  began_at_ = progress_at_ = control_.now();
   // A loop that hangs answers no poll.
   control_.call_at(control_.now() + limit_ms, [self = shared_from_this(), step = ++step_](Loop&) {
     if (self->step_ == step) self->end();
@@ -44,7 +46,13 @@ void ClientDrain::begin(Stage stage, MonotonicMs limit_ms, Then then) {
 }
 
 void ClientDrain::end() {
-  if (stage_ < Stage::kPublishes && left_ > 0)
+  if (stage_ < Stage::kPublishes && unsent_bytes_ > 0)
+    log_of(LogArea::kConnection)
+        .warn(
+            "consumers with automatic acks have yet to receive {} bytes, and may lose those "
+            "messages; use acks, or raise shutdown.drain",
+            unsent_bytes_);
+  if (stage_ < Stage::kPublishes && left_ > unsent_bytes_)
     log_of(LogArea::kConnection)
         .info(
             "some consumers have not finished in time, and their unacked messages will be "
@@ -72,6 +80,8 @@ void ClientDrain::poll() {
                  Work all;
                  for (Work& part : parts) {
                    all.left += part.left;
+                   all.unsent_bytes += part.unsent_bytes;
+                   all.handshakes += part.handshakes;
                    all.needed.merge(part.needed);
                  }
                  self->take(all);
@@ -82,10 +92,15 @@ void ClientDrain::take(const Work& work) {
   // A pause needs one poll to reach its queue, and the last deliveries need another to arrive.
   constexpr int kIdlePolls = 3;
   constexpr MonotonicMs kPollMs = 10;
+  // A client gets a reason for the close only after its login. A TCP probe never logs in.
+  constexpr MonotonicMs kHandshakeMs = 250;
   const MonotonicMs now = control_.now();
   needed_ = work.needed;
   if (stage_ == Stage::kClose) stage_ = Stage::kAnswers;
-  if (std::exchange(left_, work.left) != work.left) progress_at_ = now;
+  unsent_bytes_ = work.unsent_bytes;
+  const std::uint64_t left = work.left + (now < began_at_ + kHandshakeMs ? work.handshakes : 0);
+  // TCP can hide the progress of a slow reader for many seconds.
+  if (std::exchange(left_, left) != left || unsent_bytes_ > 0) progress_at_ = now;
   idle_polls_ = left_ <= stuck_ ? idle_polls_ + 1 : 0;
   if (idle_polls_ == kIdlePolls ||
       (stage_ < Stage::kPublishes && now - progress_at_ >= patience_ms_)) {
@@ -111,7 +126,8 @@ void ClientDrain::review(Connection& connection, Stage stage, const std::set<Que
   if (connection.kind() != ConnectionKind::kClient) return;
   connection.begin_drain();
   if (stage == Stage::kPublishes) {
-    if (connection.phase() <= ConnectionPhase::kOpen) connection.hold_input(Pause::kRefused);
+    if (connection.phase() == ConnectionPhase::kHandshake) ++work->handshakes;
+    if (connection.is_open()) connection.hold_input(Pause::kRefused);
     if (connection.is_open() && connection.has_publishes_under_way()) ++work->left;
   } else if (connection.is_open()) {
     review_consumers(connection, stage, needed, work);
@@ -149,7 +165,9 @@ void ClientDrain::review_consumers(Connection& connection, Stage stage,
     for (const ClientConsumers::Deferred& pending : channel.deferred())
       work->left += pending.entries.size();
   }
-  if (has_auto_ack) work->left += connection.undelivered_bytes();
+  const std::uint64_t unsent_bytes = has_auto_ack ? connection.undelivered_bytes() : 0;
+  work->unsent_bytes += unsent_bytes;
+  work->left += unsent_bytes;
   for (const RecentRequests::Request& request : connection.recent_requests().all()) {
     if (const auto replies = connection.client().vhost()->routes->find_queue(request.reply_to))
       work->needed.insert(*replies);

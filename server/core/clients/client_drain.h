@@ -29,7 +29,7 @@ class ClientDrain : public std::enable_shared_from_this<ClientDrain> {
   // Pauses the consumers, and waits for their acks for at most `limit_ms`. It ends earlier if acks
   // stop coming. Queues of replies and requests deliver for as long as other jobs are unacked.
   void finish_jobs(MonotonicMs limit_ms, Then then);
-  // Stops reading, and waits briefly for the outcomes of the publishes and commits so far.
+  // Stops reading, and waits briefly for the logins, publishes and commits that are under way.
   void finish_publishes(Then then);
   // Closes the connections, and waits for at most `limit_ms` until the clients have answered.
   void close(MonotonicMs limit_ms, Then then);
@@ -56,6 +56,8 @@ class ClientDrain : public std::enable_shared_from_this<ClientDrain> {
   std::set<QueueId> needed_;  // for replies
   std::uint64_t left_ = 0;    // at the last poll
   std::uint64_t stuck_ = 0;   // what kJobs has given up on
+  std::uint64_t unsent_bytes_ = 0;
+  MonotonicMs began_at_ = 0;
   MonotonicMs progress_at_ = 0;
   MonotonicMs patience_ms_ = 0;
   int idle_polls_ = 0;

@@ -1,11 +1,9 @@
 #include "server/core/clients/socket_connection.h"
 
 #include <algorithm>
-#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <string>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "server/core/clients/client_consumers.h"
@@ -112,9 +110,7 @@ bool SocketConnection::has_hung_up() const {
 
 std::uint64_t SocketConnection::undelivered_bytes() const {
   loop_->assert_home();
-  int in_kernel = 0;
-  ::ioctl(transport_->descriptor(), SIOCOUTQNSD, &in_kernel);
-  return output_.size() + static_cast<std::uint64_t>(in_kernel);
+  return output_.size() + transport_->socket().unsent_bytes();
 }
 
 void SocketConnection::end_if_hung_up() {

@@ -68,7 +68,12 @@ void Relay::serve(ConnectionId id) {
   bool is_open = true;
   if (pair.phase == Pair::Phase::kGreeting) is_open = greet(id, pair);
   if (pair.phase == Pair::Phase::kDialing) await_tunnel(id, pair);
-  if (pair.phase == Pair::Phase::kSplicing) is_open = splice(id, pair);
+  if (pair.phase == Pair::Phase::kSplicing && !splice(id, pair)) {
+    std::exchange(pair.leader, nullptr)->abort();
+    pair.phase = Pair::Phase::kFlushing;
+    pair.tunnel_ended_at = loop_.now();
+  }
+  if (pair.phase == Pair::Phase::kFlushing) is_open = flush_client(id, pair);
   if (pair.phase == Pair::Phase::kClosing) is_open = close_tunnel(pair);
   if (!is_open) remove(id);
 }
@@ -178,6 +183,26 @@ bool Relay::close_tunnel(Pair& pair) {
   return true;
 }
 
+// Any input after the close, even a heartbeat, would make the kernel drop the unsent output.
+bool Relay::flush_client(ConnectionId id, Pair& pair) {
+  // A client that sends more than heartbeats must learn soon that nobody gets its requests.
+  constexpr std::size_t kHeartbeatBytesMax = 64;
+  const Transport::Result read = read_for_relay(pair.to_leader, *pair.client);
+  if (read.bytes == 0 && read.status != Transport::Status::kWait) return false;
+  set_deadline(id, pair, loop_.now() + kRelayPollMs);
+  return pair.to_leader.size() <= kHeartbeatBytesMax && pair.client->socket().unsent_bytes() > 0 &&
+         loop_.now() < pair.tunnel_ended_at + kTunnelClosingMs;
+}
+
+void Relay::when_delivered(const std::function<void()>& then) {
+  const auto has_output = [](const auto& entry) {
+    const Pair& pair = entry.second;
+    return pair.client && (!pair.to_client.empty() || pair.client->socket().unsent_bytes() > 0);
+  };
+  if (std::ranges::none_of(pairs_, has_output)) return then();
+  loop_.call_at(loop_.now() + kRelayPollMs, [this, then](Loop&) { when_delivered(then); });
+}
+
 void Relay::remove(ConnectionId id) {
   Pair& pair = pairs_.at(id);
   // Only close_tunnel() sends close_notify, which tells the leader that the client has gone.
@@ -208,6 +233,7 @@ void Relay::check_deadlines() {
   while (!deadlines_.empty() && deadlines_.begin()->first <= loop_.now()) {
     const ConnectionId id = deadlines_.begin()->second;
     Pair& pair = pairs_.at(id);
+    if (pair.phase == Pair::Phase::kFlushing && flush_client(id, pair)) continue;
     const bool waits = pair.phase == Pair::Phase::kWaiting || pair.phase == Pair::Phase::kDialing;
     // While the leader takes other clients, this one only has to wait for its turn. An attempt
     // that hangs although others succeed begins again.

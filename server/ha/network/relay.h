@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -28,6 +29,8 @@ class Relay {
   void accept(Service service, std::unique_ptr<Transport> client);
   // `address` is HOST:PORT, or empty if no leader serves.
   void set_leader(const std::string& address);
+  // Calls then() as soon as no data waits for any client.
+  void when_delivered(const std::function<void()>& then);
 
  private:
   static constexpr MonotonicMs kNoDeadline = INT64_MAX;
@@ -38,7 +41,8 @@ class Relay {
       kWaiting,   // waits for a leader, or for its turn to dial
       kDialing,
       kSplicing,
-      kClosing,  // the client has gone, and the leader has yet to close the tunnel
+      kClosing,   // the client has gone, and the leader has yet to close the tunnel
+      kFlushing,  // the tunnel has ended, and the kernel has more for the client
     };
 
     Service service = Service::kAmqp;
@@ -48,15 +52,17 @@ class Relay {
     std::unique_ptr<TlsTransport> leader = nullptr;
     std::string dialed = {};
     MonotonicMs dialed_at = 0;
+    MonotonicMs tunnel_ended_at = 0;
     OutputQueue request = {}, to_leader = {}, to_client = {};
   };
   enum class CopyResult : std::uint8_t { kOpen, kSourceEnded, kTargetEnded };
 
   void serve(ConnectionId id);
-  // These return false if the pair must be removed.
+  // These return false if the pair cannot stay in its phase.
   bool greet(ConnectionId id, Pair& pair);
   bool splice(ConnectionId id, Pair& pair);
   bool close_tunnel(Pair& pair);
+  bool flush_client(ConnectionId id, Pair& pair);
   CopyResult copy_bytes(Transport& from, OutputQueue& queue, Transport& to);
 
   void wait_for_turn(ConnectionId id, Pair& pair);

@@ -1,5 +1,6 @@
 #include "server/runtime/loop/socket.h"
 
+#include <linux/sockios.h>
 #include <poll.h>
 #include <spdlog/spdlog.h>
 #include <sys/ioctl.h>
@@ -175,6 +176,12 @@ int Socket::unread_bytes() const {
   int bytes = 0;
   ::ioctl(descriptor_, FIONREAD, &bytes);
   return bytes;
+}
+
+std::uint64_t Socket::unsent_bytes() const {
+  int bytes = 0;
+  ::ioctl(descriptor(), SIOCOUTQNSD, &bytes);
+  return static_cast<std::uint64_t>(bytes);
 }
 
 }  // namespace leveret::server

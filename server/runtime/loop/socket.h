@@ -51,6 +51,8 @@ class Socket {
   // These two ask the kernel about a socket that is not being read. Asio has no event for the end
   // of a stream behind unread input.
   State state() const;
+  // The output that the kernel has not sent yet.
+  std::uint64_t unsent_bytes() const;
   int unread_bytes() const;
 
  private:
