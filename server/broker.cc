@@ -330,7 +330,7 @@ void Broker::open_ports() {
 void Broker::accept(Service service, std::unique_ptr<Transport> transport) {
   control_loop().post(
       [this, service, shared = std::make_shared<decltype(transport)>(std::move(transport))](Loop&) {
-        if (!loops_.stopping()) services_->accept(service, std::move(*shared));
+        if (!closes_connections_) services_->accept(service, std::move(*shared));
       });
 }
 

@@ -148,6 +148,7 @@ class Broker {
   std::atomic<int> exit_code_{0};
   std::string alarm_reason_;
   std::shared_ptr<ClientDrain> drain_;  // null until a stop begins
+  bool closes_connections_ = false;
   bool skips_waits_ = false;
   bool hands_over_ = false;
   bool shut_down_in_order_ = false;     // and not cut short by a second signal

@@ -122,6 +122,7 @@ void Broker::wait_for_links(MonotonicMs deadline) {
 }
 
 void Broker::close_connections() {
+  closes_connections_ = true;
   if (in_cluster())
     loops_.send_to_all(control_loop(), [](Loop& loop) { queues_of(loop).freeze(); });
   drain_->close(hands_over_ ? kHandoverCloseAnswerMs : kCloseAnswerMs, [this] {
