@@ -195,6 +195,7 @@ bool Relay::flush_client(ConnectionId id, Pair& pair) {
 }
 
 void Relay::when_delivered(const std::function<void()>& then) {
+  loop_.assert_home();
   const auto has_output = [](const auto& entry) {
     const Pair& pair = entry.second;
     return pair.client && (!pair.to_client.empty() || pair.client->socket().unsent_bytes() > 0);
