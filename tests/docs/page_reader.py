@@ -3,8 +3,11 @@
 The kind of a code block says what the reader does with it:
 
     python, yaml   If the first line is a comment with a file name, the block is saved under that name.
+                   After ", continued" it is added to that file.
     python         Any other block is run, and the next block, of kind text, is what it prints.
     console        Each line that begins with "$ " is run, and the lines below it are what it prints.
+
+Commands for the container "leveret" run on the test's own broker, without Docker.
 
 Blocks of other kinds, such as "sh" and "python excerpt", are not run. In output, "..." stands for any text, or on a
 line of its own for any number of lines. The amount of white space between words does not count.
@@ -19,7 +22,7 @@ import time
 from daemon import Daemon, binary
 from markdown_pages import blocks
 
-FILE_NAME = re.compile(r"# ([\w-]+\.(?:py|yaml))\n")
+FILE_NAME = re.compile(r"# ([\w-]+\.(?:py|yaml))(, continued)?\n")
 START = re.compile(r"(?:leveret|server/run\.sh)(?: --data-dir data)?(?P<configured> --config leveret\.yaml)?")
 # These commands change nothing, and their figures may follow a change a moment later.
 REPEATABLE = re.compile(r"leveretctl .*\b(list_|federation_status)")
@@ -52,7 +55,8 @@ class PageReader:
         for block, following in zip(found, [*found[1:], None], strict=True):
             name = FILE_NAME.match(block.text)
             if name and block.kind.startswith(("python", "yaml")):
-                (self.directory / name[1]).write_text(block.text, encoding="utf-8")
+                with (self.directory / name[1]).open("a" if name[2] else "w", encoding="utf-8") as file:
+                    file.write(block.text)
             elif block.kind == "python":
                 assert following and following.kind == "text", f"line {block.line}: the page shows no output"
                 (self.directory / "example.py").write_text(block.text, encoding="utf-8")
@@ -66,6 +70,9 @@ class PageReader:
             self.daemon.stop()
 
     def type_command(self, command, shown, line):
+        command = command.replace("docker exec leveret leveretctl", "leveretctl --data-dir data")
+        if re.fullmatch(r'docker (run .* -v "\$PWD":/etc/leveret:ro .*|restart) leveret', command):
+            command = "leveret --config leveret.yaml"
         if start := START.fullmatch(command):
             printed = self.start_broker(configured=bool(start["configured"]))
             shown = self.with_real_ports(shown) + "...\n"

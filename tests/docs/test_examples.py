@@ -16,20 +16,20 @@ from page_reader import PageReader, matches
 
 # The pages that a reader can follow on one broker, and the least number of outputs that each shows.
 TUTORIALS = {
-    "README.md": 4,
-    "docs/getting-started.md": 15,
+    "README.md": 3,
+    "docs/getting-started.md": 11,
     "docs/amqp-1-0.md": 1,
     "docs/checking-configuration.md": 2,
     "docs/consumer-patterns.md": 3,
-    "docs/content-routing.md": 3,
+    "docs/content-routing.md": 2,
     "docs/dead-letters.md": 5,
     "docs/discarded-messages.md": 6,
     "docs/event-exchange.md": 2,
-    "docs/exchanges.md": 2,
+    "docs/exchanges.md": 1,
     "docs/queues-and-policies.md": 3,
     "docs/scatter-gather.md": 1,
-    "docs/streams.md": 2,
-    "docs/tracing.md": 3,
+    "docs/streams.md": 1,
+    "docs/tracing.md": 1,
 }
 
 

@@ -43,7 +43,7 @@ def test_the_manual_has_exactly_leverets_metrics():
     # A single broker does not report the metrics of a cluster, so the names come from the source.
     known = set(re.findall(r'"(leveret_\w+)"', sources("server/management/prometheus/*.cc")))
     assert len(known) > 25 and "leveret_cluster_leader" in known
-    assert set(re.findall(r"^\| `(leveret_\w+)` \|", page("monitoring"), re.MULTILINE)) == known
+    assert set(re.findall(r"`(leveret_\w+)`(?:,| \|)", page("monitoring"))) == known
 
 
 def test_the_manual_has_every_metric_and_family_that_the_broker_serves(api):

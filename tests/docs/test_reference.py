@@ -142,5 +142,5 @@ def test_every_other_x_argument_and_header_is_in_the_manual():
              "docs/amqp-1-0.md")
     # Names that only the broker sets are described beside its source.
     notes = ("exchange/README.md", "queue/selection/README.md", "server/frontends/mqtt/README.md",
-             "server/links/README.md", "exchange/content/README.md")
+             "server/links/README.md", "exchange/content/README.md", "server/frontends/amqp10/README.md")
     assert names - words_in_code_spans(*pages, *notes) == set()

@@ -130,8 +130,7 @@ std::string_view shop_tour() {
   inventory      gets messages from legacy-erp that match no binding.
   invoices.pdf   has a consumer that never acknowledges.
   payments.dead  collects the payments that payment-worker rejects.
-  risk           refuses a control message whose rule has a syntax error. The overview
-                 does not list this; open the page of the exchange risk.
+  risk           refuses a control message whose rule has a syntax error.
 )";
 }
 
