@@ -58,7 +58,7 @@ def test_the_shop_shows_its_problems_and_ctrl_c_deletes_it(demos):
     api, before = demos.api, demos.definitions()
     process, output = demos.start(*demos.local, "--user", "viewer")
     assert f"http://127.0.0.1:{address_of(api.daemon)[1]}/#/map?in=demo" in output
-    assert "open the page of the exchange risk" in output
+    assert "refuses a control message" in output
     assert len(Api(api.daemon, "viewer", "secret")("GET", "queues/demo")) == 21
     assert {it["user"] for it in api("GET", "vhosts/demo/permissions")} == {"guest", "viewer", "demo-shop"}
     problems = {"sms.send", "inventory", "invoices.pdf", "payments.dead"}
