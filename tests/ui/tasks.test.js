@@ -18,7 +18,10 @@ pageTest('the first view says which queue grows, and why', async (it) => {
   const worker = await it.client('mail-worker');
   await worker.prefetch(5);
   await worker.consume('orders.us', (message) => message.fields.deliveryTag <= 120 && worker.ack(message));
-  await send(shop, 'orders', 'order.us.new', numbered(440));
+  // After a sample above its final depth, the queue would count as shrinking for some seconds.
+  await send(shop, 'orders', 'order.us.new', numbered(120));
+  await eventually(async () => (await it.depth('orders.us')) === 0);
+  await send(shop, 'orders', 'order.us.new', numbered(320));
   await send(shop, 'orders', 'order.eu.new', numbered(3));
   await it.visit('now');
   await it.sees(
