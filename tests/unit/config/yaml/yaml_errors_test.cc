@@ -18,7 +18,7 @@ const std::string kTopKeys =
     "operator_policies, "
     "exchanges, "
     "queues, bindings, shovels, tls, auth, management, metrics, replication, cluster, "
-    "amqp10, mqtt, stomp, websocket, event_exchange, discarded, federation_upstreams, "
+    "amqp10, mqtt, stomp, websocket, event_exchange, discarded, shutdown, federation_upstreams, "
     "federation_upstream_sets";
 const std::string kLimitKeys =
     "frame_max, channel_max, heartbeat, handshake_timeout, max_message_size, connection_max, "
