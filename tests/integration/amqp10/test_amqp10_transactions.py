@@ -57,7 +57,8 @@ def node(start_node):
     node = start_node()
     node.other = node.amqp()
     node.other.queue("jobs", durable=True, arguments={
-        "x-queue-type": "quorum", "x-delivery-limit": 2, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
+        "x-queue-type": "quorum", "x-delivery-limit": 2, "x-dead-letter-exchange": "",
+        "x-dead-letter-routing-key": "dead"})
     node.other.queue("results", durable=True, arguments=FULL_AT_THREE)
     node.other.queue("dead", durable=True)
     fill(node.other, "jobs", [1])

@@ -52,7 +52,8 @@ def test_the_backlog_of_a_local_exchange_is_private_and_survives_a_restart(start
     node = start_node()
     channel = node.amqp()
     channel.queue("small", durable=True, arguments=FULL_AT_THREE)
-    put_shovel(node.api, src_exchange="amq.topic", src_exchange_key="#", dest_queue="small", dest_add_forward_headers=True)
+    put_shovel(node.api, src_exchange="amq.topic", src_exchange_key="#", dest_queue="small",
+               dest_add_forward_headers=True)
     await_state(node.api, "running")
     for number in range(7):
         channel.publish("amq.topic", "", str(number), delivery_mode=2)
