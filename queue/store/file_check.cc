@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "protocol/base/zeros.h"
 #include "queue/store/message_record.h"
 #include "queue/store/queue_state.h"
 #include "queue/store/record.h"
@@ -17,7 +18,7 @@ namespace {
 constexpr std::uint64_t kCheckReportBytes = 1024 * 1024;
 
 bool is_zero(std::string_view bytes) {
-  return std::all_of(bytes.begin(), bytes.end(), [](char byte) { return byte == '\0'; });
+  return without_trailing_zeros(bytes).empty();
 }
 
 // What is in a record that passed its checksums.
@@ -131,6 +132,7 @@ bool trim_zeros(File& file, std::uint64_t* begin, std::uint64_t* end) {
   for (std::uint64_t at = *begin; at < *end; at += block.size()) {
     const std::size_t size = std::min<std::uint64_t>(block.size(), *end - at);
     const auto got = file.read_at(at, {block.data(), size});
+    if (got && is_zero({block.data(), *got})) continue;
     for (std::size_t i = 0; i < size; ++i) {
       if (got && (i >= *got || block[i] == '\0')) continue;
       first = std::min(first, at + i);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "protocol/base/zeros.h"
 #include "server/ha/replication/files.h"
 
 namespace leveret::backup {
@@ -15,13 +16,6 @@ template <typename Value>
 Value value_or_throw(queue::store::DiskResult<Value> result) {
   if (!result) throw BackupError(result.error().what);
   return std::move(*result);
-}
-
-// Journal files are preallocated, so most overwritten blocks hold only zeros.
-std::string without_trailing_zeros(const std::string& block) {
-  static const std::string kZeros(Snapshot::kBlockBytes, '\0');
-  if (kZeros.starts_with(block)) return "";
-  return block.substr(0, block.find_last_not_of('\0') + 1);
 }
 
 }  // namespace

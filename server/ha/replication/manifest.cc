@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <fmt/format.h>
 
+#include "protocol/base/zeros.h"
 #include "queue/store/record.h"
 #include "server/ha/replication/wire.h"
 #include "server/runtime/process/log_area.h"
@@ -30,7 +31,7 @@ void Manifest::Record::forget_samples(std::uint64_t from, std::uint64_t to) {
 void Manifest::Record::add_sample(std::string_view name, std::uint64_t offset,
                                   std::string_view bytes) {
   // Trailing zeros are skipped, because an old copy of a preallocated file has zeros there too.
-  const std::size_t end = bytes.find_last_not_of('\0') + 1;
+  const std::size_t end = without_trailing_zeros(bytes).size();
   if (end == 0) return;
   const std::size_t length = std::min(end, kSampleBytesMax);
   if (samples.size() >= samples_kept_for(name)) samples.erase(samples.begin());

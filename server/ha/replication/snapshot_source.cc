@@ -3,6 +3,7 @@
 #include <cerrno>
 
 #include "protocol/base/crypto.h"
+#include "protocol/base/zeros.h"
 #include "queue/store/record_reader.h"
 #include "queue/stream/segment.h"
 
@@ -69,7 +70,7 @@ Block SnapshotSource::read(const BlockRequest& request) {
     if (is_consistent) callbacks_.on_damage(request.name);
     return only(is_consistent ? kDamaged : kTorn);
   }
-  bytes->erase(bytes->find_last_not_of('\0') + 1);
+  bytes->resize(without_trailing_zeros(*bytes).size());
   return {0, kBytes, size, std::move(*bytes), 0};
 }
 
