@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "protocol/base/ids.h"
-#include "queue/discard.h"
 #include "queue/entry.h"
 #include "queue/message.h"
 #include "queue/page.h"
@@ -23,13 +22,6 @@ struct Reservation {
   std::uint64_t body_bytes = 0;
 };
 
-// How a client gave a message back, as RabbitMQ 4.3 tells the cases apart.
-enum class ReturnKind : std::uint8_t {
-  kFailed,       // basic.reject, or a closed channel or connection
-  kReturned,     // basic.nack, basic.recover, or the outcome released
-  kUnprocessed,  // only prefetched, so it is neither counted nor delayed
-};
-
 // The result of a basic.get.
 struct Got {
   MessageSeq seq;
@@ -41,7 +33,7 @@ struct Got {
   bool withheld = false;  // its header does not fit frame_max: it stays first in the queue
 };
 
-// Where the next MessageQueue::look() continues.
+// Where the next QueueView::look() continues.
 struct Cursor {
   std::size_t levels_done = 0;
   MessageSeq after;
@@ -62,13 +54,5 @@ struct HeldEntry {
   Entry entry;
   bool is_dead = false;  // It waits to be dead-lettered. Otherwise a client has it unacked.
 };
-
-// A purge in several steps, of the ready messages up to `last`.
-struct Purge {
-  DiscardReason reason = DiscardReason::kPurged;
-  MessageSeq last;
-  std::uint64_t count = 0;  // dropped so far
-};
-enum class PurgeState : std::uint8_t { kFinished, kUnfinished, kAwaitsPage };
 
 }  // namespace leveret::queue

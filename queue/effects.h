@@ -35,7 +35,7 @@ struct Effect {
     kUnused,          // the last consumer of an auto-delete queue left: delete the queue
     kExpired,         // the queue was unused for x-expires: delete it
     kMark,            // the store notes, before a delivery, that messages up to `seq` may have been
-                      // delivered; then mark_durable(count)
+                      // delivered; then DeliveryMark::note_durable(count)
     kPageOut,         // write `page`; then page_stored() or page_failed()
     kPageIn,          // read `page`; then page_loaded()
     kPageGone,        // a stored page is not needed any more: see take_gone_pages()

@@ -11,17 +11,6 @@ constexpr std::uint64_t kLargePage = 4;
 
 }  // namespace
 
-const Page* PagedMessages::find_page(PageNumber number) const {
-  const auto at = pages_.find(number);
-  return at == pages_.end() ? nullptr : at->second.get();
-}
-
-Page* PagedMessages::page_of(const Entry& entry) const {
-  if (entry.page == 0) return nullptr;
-  const auto at = pages_.find(entry.page);
-  return at == pages_.end() ? nullptr : at->second.get();
-}
-
 Page& PagedMessages::add_page(std::size_t level, std::shared_ptr<const std::vector<Entry>> run,
                               bool resident) {
   auto page = std::make_unique<Page>();
@@ -46,12 +35,12 @@ Page& PagedMessages::add_page(std::size_t level, std::shared_ptr<const std::vect
   page->measure(*run);
   page->run = std::move(run);
   if (!resident) {
-    paged_ += page->count;
-    paged_bytes_ += page->body_bytes;
-    note_deadline(*page);
+    table_.count += page->count;
+    table_.body_bytes += page->body_bytes;
+    expiry_.note_deadline(*page);
   }
   Page& added = *page;
-  pages_.emplace(added.number, std::move(page));
+  table_.pages.emplace(added.number, std::move(page));
   return added;
 }
 
@@ -82,7 +71,7 @@ std::uint64_t PagedMessages::page_out(std::uint64_t bytes, const PageSizes& size
 void PagedMessages::unload_in_order(std::size_t level, bool keeps_first,
                                     const LastUnacked& last_unacked, std::uint64_t* bytes) {
   std::optional<MessageSeq> last_kept;
-  while (*bytes > 0 && !pages_.empty()) {
+  while (*bytes > 0 && !table_.pages.empty()) {
     const Entry* last = ready_.last_to_unload(level);
     Page* page = last == nullptr ? nullptr : page_of(*last);
     if (page == nullptr || !page->stored || page->amended) return;
@@ -106,9 +95,9 @@ void PagedMessages::note_unloaded(Page& page, SeqSet alive) {
   page.appended = alive.common(page.appended);
   page.alive = std::move(alive);
   page.resident = page.fetched = false;
-  paged_ += page.count;
-  paged_bytes_ += page.body_bytes;
-  note_deadline(page);
+  table_.count += page.count;
+  table_.body_bytes += page.body_bytes;
+  expiry_.note_deadline(page);
 }
 
 std::uint64_t PagedMessages::keep_bytes_per_level(std::uint64_t bytes) const {
@@ -130,7 +119,7 @@ bool PagedMessages::may_have_excess_before_pages(std::size_t level, const PageSi
   if (first == nullptr) return false;
   const std::uint64_t headers =
       ready_.before_first_page(level) * (header_bytes_of(*first->message) + kMessageOverhead);
-  return ready_.body_bytes() - paged_bytes_ + headers >= kPagesMin * sizes.page_bytes;
+  return ready_.body_bytes() - table_.body_bytes + headers >= kPagesMin * sizes.page_bytes;
 }
 
 std::uint64_t PagedMessages::page_out_newest(std::size_t level, std::uint64_t bytes,
@@ -180,8 +169,8 @@ PageNumber PagedMessages::move_to_page(std::size_t level, std::vector<Entry> tak
 
 void PagedMessages::page_stored(PageNumber number, const PageLocation& where, Released* released,
                                 Effects* effects) {
-  const auto at = pages_.find(number);
-  if (at == pages_.end()) return;
+  const auto at = table_.pages.find(number);
+  if (at == table_.pages.end()) return;
   Page& page = *at->second;
   page.stored = true;
   page.location = where;
@@ -197,17 +186,17 @@ void PagedMessages::page_stored(PageNumber number, const PageLocation& where, Re
 }
 
 void PagedMessages::page_moved(PageNumber number, PageLocation where, std::uint64_t header_bytes) {
-  Page& page = *pages_.at(number);
+  Page& page = *table_.pages.at(number);
   page.location = std::move(where);
   page.header_bytes = header_bytes;
 }
 
 bool PagedMessages::page_failed(PageNumber number, Effects* effects) {
-  const auto at = pages_.find(number);
-  if (at == pages_.end()) return false;
+  const auto at = table_.pages.find(number);
+  if (at == table_.pages.end()) return false;
   Page& page = *at->second;
   if (page.resident || page.count == 0) {
-    pages_.erase(at);
+    table_.pages.erase(at);
     return true;
   }
   page.failed = true;
@@ -225,16 +214,8 @@ void PagedMessages::leave_failed(Entry& entry, Effects* effects) {
   if (entry.appended && entry.journal_file == 0) append_again(entry, effects);
 }
 
-void PagedMessages::read(Page& page, Effects* effects) {
-  page.survey_only = false;
-  if (std::exchange(page.loading, true)) return;
-  Effect& effect = effects->emplace_back();
-  effect.kind = Effect::Kind::kPageIn;
-  effect.page = page.number;
-}
-
 void PagedMessages::read_ahead(Effects* effects, bool is_awaited) {
-  if (paged_ == 0) return;
+  if (table_.count == 0) return;
   for (std::size_t level = ready_.levels(); level-- > 0;) {
     const PageNumber number = ready_.first_page(level);
     const std::uint64_t before = ready_.before_first_page(level);
@@ -242,7 +223,7 @@ void PagedMessages::read_ahead(Effects* effects, bool is_awaited) {
       if (before > 0) return;
       continue;
     }
-    Page& page = *pages_.find(number)->second;
+    Page& page = *table_.find(number);
     const std::uint64_t bytes =
         page.unmeasured ? page.location.total_bytes() : page.body_bytes + page.header_bytes;
     const bool large = bytes > kLargePage * page_sizes_.page_bytes;
@@ -254,13 +235,13 @@ void PagedMessages::read_ahead(Effects* effects, bool is_awaited) {
 
 bool PagedMessages::read_first_page(std::size_t level, Effects* effects) {
   const PageNumber number = ready_.first_page(level);
-  Page& page = *pages_.find(number)->second;
+  Page& page = *table_.find(number);
   if (page.run == nullptr) {
-    read(page, effects);
+    request_read(page, effects);
     return false;
   }
   load(page, alive_in_run(page));
-  if (page.failed) pages_.erase(number);
+  if (page.failed) table_.pages.erase(number);
   return true;
 }
 
@@ -278,19 +259,15 @@ std::vector<Entry> PagedMessages::alive_in_run(const Page& page) const {
 
 void PagedMessages::load(Page& page, std::vector<Entry> entries) {
   // Pruning while the deadlines are added would lose those of entries that are not listed yet.
-  prune_deadlines();
-  paged_ -= page.count;
-  paged_bytes_ -= page.body_bytes;
+  expiry_.prune_deadlines();
+  table_.count -= page.count;
+  table_.body_bytes -= page.body_bytes;
   const std::uint64_t count = page.count;
   const std::uint64_t body_bytes = page.body_bytes;
   page.measure(entries);
   page.resident = true;
   page.unread_due.reset();
-  for (const Entry& entry : entries) {
-    if (!soon_.empty()) take_soon(entry.seq.value);
-    if (entry.expires_at != kNever)
-      deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
-  }
+  for (const Entry& entry : entries) expiry_.note_loaded(entry);
   if (page.fetched) {
     ready_.forget_in_page(page.level, count, body_bytes);
     ready_.remove_page(page.level, page.number);
@@ -303,12 +280,11 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
                                                  std::vector<LoadedMessage> messages,
                                                  MonotonicMs now, Deduplication* deduplication,
                                                  Effects* effects) {
-  if (number == surveying_) continue_survey(effects);
-  const bool was_due = number == due_page_;
-  if (was_due) forget_due_page();
-  const auto at = pages_.find(number);
-  if (at == pages_.end() || at->second->resident) {
-    if (at != pages_.end()) at->second->loading = false;
+  survey_.note_done(number, effects);
+  const bool was_due = expiry_.note_read(number);
+  const auto at = table_.pages.find(number);
+  if (at == table_.pages.end() || at->second->resident) {
+    if (at != table_.pages.end()) at->second->loading = false;
     return was_due ? Loaded::kForExpiry : Loaded::kInVain;
   }
   Page& page = *at->second;
@@ -344,17 +320,17 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
     return Loaded::kIntoMemory;
   }
   // The page stays on the disk. It may have lost messages, or may have been unmeasured.
-  paged_ -= page.count;
-  paged_bytes_ -= page.body_bytes;
+  table_.count -= page.count;
+  table_.body_bytes -= page.body_bytes;
   ready_.forget_in_page(page.level, page.count, page.body_bytes);
   page.measure(entries);
-  paged_ += page.count;
-  paged_bytes_ += page.body_bytes;
+  table_.count += page.count;
+  table_.body_bytes += page.body_bytes;
   ready_.count_page(page);
   if (page.count == 0) {
     drop_page(page, effects);
   } else if (!survey_only) {
-    keep_soon(page, std::move(entries), now);
+    expiry_.keep_soon(page, std::move(entries), now);
   }
   return survey_only ? Loaded::kForSurvey : Loaded::kForExpiry;
 }
@@ -371,7 +347,7 @@ void PagedMessages::settle_in_page(const Entry& entry, Effects* effects) {
 
 // It holds nothing that is needed.
 void PagedMessages::drop_page(Page& page, Effects* effects) {
-  if (page.number == surveying_) continue_survey(effects);
+  survey_.note_done(page.number, effects);
   if (!page.resident) ready_.remove_page(page.level, page.number);
   page.resident = true;
   if (page.stored) {
@@ -381,7 +357,7 @@ void PagedMessages::drop_page(Page& page, Effects* effects) {
   } else if (!page.failed) {
     return;  // until it is written
   }
-  pages_.erase(page.number);
+  table_.pages.erase(page.number);
 }
 
 // All of a page that is not in memory is settled.
@@ -405,8 +381,8 @@ void PagedMessages::settle_page(Page& page, Deduplication* deduplication, Effect
     });
   }
   ready_.forget_in_page(page.level, page.count, page.body_bytes);
-  paged_ -= page.count;
-  paged_bytes_ -= page.body_bytes;
+  table_.count -= page.count;
+  table_.body_bytes -= page.body_bytes;
   page.count = 0;
   page.body_bytes = 0;
   if (deduplication != nullptr) {
@@ -418,13 +394,13 @@ void PagedMessages::settle_page(Page& page, Deduplication* deduplication, Effect
 
 void PagedMessages::purge(Deduplication* deduplication, Effects* effects) {
   std::vector<PageNumber> in_pages;
-  for (const auto& [number, page] : pages_) {
+  for (const auto& [number, page] : table_.pages) {
     if (!page->resident) in_pages.push_back(number);
   }
   for (PageNumber number : in_pages) {
-    settle_page(*pages_.find(number)->second, deduplication, effects);
+    settle_page(*table_.find(number), deduplication, effects);
   }
-  forget_soon();
+  expiry_.forget_soon();
 }
 
 const Page* PagedMessages::page_behind(std::size_t level, MessageSeq after) const {
@@ -454,11 +430,32 @@ std::optional<Entry> PagedMessages::take(const Entry& shown) {
   }
   entry.page = page->number;
   entry.appended = page->appended.contains(shown.seq.value);
-  take_soon(shown.seq.value);
+  expiry_.take_soon(shown.seq.value);
   const std::uint64_t counted_bytes = page->unmeasured ? 0 : entry.message->body_size();
   ready_.forget_in_page(page->level, 1, counted_bytes);
-  --paged_;
-  paged_bytes_ -= counted_bytes;
+  --table_.count;
+  table_.body_bytes -= counted_bytes;
+  return entry;
+}
+
+std::optional<Entry> PagedMessages::take_expired(MessageSeq seq, Effects* effects) {
+  auto entry = expiry_.take_soon(seq.value);
+  if (!entry) return std::nullopt;
+  // It may have gone otherwise: with its page, or since that is in memory again.
+  Page* page = page_of(*entry);
+  if (page == nullptr || page->resident || !page->alive.contains(seq.value)) return std::nullopt;
+  ready_.forget_in_page(page->level, 1, entry->message->body_size());
+  --table_.count;
+  table_.body_bytes -= entry->message->body_size();
+  if (settings_.keeps_dead_letters()) {
+    // The page is not in memory, and nothing in it may be.
+    if (entry->appended) {
+      append_again(*entry, effects);
+    } else {
+      settle_in_page(*entry, effects);
+      entry->page = 0;
+    }
+  }
   return entry;
 }
 

@@ -8,16 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include <boost/unordered/unordered_flat_map.hpp>
-
-#include "queue/counted_allocator.h"
-#include "queue/deadlines.h"
-#include "queue/deduplication.h"
 #include "queue/delivery_mark.h"
-#include "queue/effects.h"
-#include "queue/page.h"
-#include "queue/queue_options.h"
-#include "queue/ready_list.h"
+#include "queue/page_expiry.h"
+#include "queue/page_survey.h"
 
 namespace leveret::queue {
 
@@ -36,23 +29,6 @@ struct RestoredQueue {
   std::vector<std::uint64_t> acks_to_repeat = {};
 };
 
-// A message of a page that was read back.
-struct LoadedMessage {
-  MessageSeq seq;
-  MessageRef message;
-  MonotonicMs published_at = 0;
-  std::uint32_t delivery_count = 0;
-  bool redelivered = false;  // it was when the page was written
-};
-
-// Reads a stored page while its queue waits.
-class PageReader {
- public:
-  virtual ~PageReader() = default;
-  // Returns the readable messages, or nothing if the file cannot be opened at the moment.
-  virtual std::optional<std::vector<LoadedMessage>> read_now(const PageLocation& where) = 0;
-};
-
 // The messages of one queue that are in pages on the disk, and their ways between memory, pages and
 // the journal. The queue's ready list knows where in its order each page stands.
 //
@@ -63,46 +39,47 @@ class PagedMessages {
   using Released = std::vector<std::pair<std::uint32_t, std::uint32_t>>;
   // The greatest seq of a level that is unacknowledged; 0: none is.
   using LastUnacked = std::function<MessageSeq(std::size_t level)>;
-  // A place in the order of expiry.
-  struct DuePoint {
-    MonotonicMs at = kNever;
-    std::uint64_t seq = 0;
-    auto operator<=>(const DuePoint&) const = default;
-  };
 
   PagedMessages(const QueueOptions& options, const config::QueueSettings& settings,
                 ReadyList& ready, Deadlines& deadlines, const DeliveryMark& mark)
       : settings_(settings),
         ready_(ready),
-        deadlines_(deadlines),
         mark_(mark),
         page_sizes_(options.page_sizes),
         journal_file_(options.journal_file),
         budget_(*options.budget),
-        reader_(options.page_reader) {}
+        expiry_(settings, table_, ready, deadlines, budget_),
+        survey_(table_, options.page_reader) {}
+
+  PageExpiry& due() { return expiry_; }
+  const PageExpiry& due() const { return expiry_; }
+  PageSurvey& survey() { return survey_; }
 
   // Of the ready messages that are in pages only.
-  std::uint64_t count() const { return paged_; }
-  std::uint64_t body_bytes() const { return paged_bytes_; }
+  std::uint64_t count() const { return table_.count; }
+  std::uint64_t body_bytes() const { return table_.body_bytes; }
   // Resident pages count, too.
-  bool has_pages() const { return !pages_.empty(); }
+  bool has_pages() const { return !table_.pages.empty(); }
   const PageSizes& sizes() const { return page_sizes_; }
-  const Page* find_page(PageNumber number) const;
-  Page* page_of(const Entry& entry) const;
+  const Page* find_page(PageNumber number) const { return table_.find(number); }
+  Page* page_of(const Entry& entry) const {
+    return entry.page == 0 ? nullptr : table_.find(entry.page);
+  }
   // Calls visit(const Page&) for each.
   template <typename Visit>
   void for_each_page(Visit&& visit) const {
-    for (const auto& [number, page] : pages_) visit(*page);
+    for (const auto& [number, page] : table_.pages) visit(*page);
   }
   // The messages of a page that is not stored yet.
   std::vector<Entry> alive_in_run(const Page& page) const;
 
-  // To the disk and back; MessageQueue has the contracts of the functions that it passes on.
+  // To the disk and back; QueueStorage has the contracts of the functions that it passes on.
 
   std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes,
                          const LastUnacked& last_unacked, Effects* effects);
   void page_stored(PageNumber number, const PageLocation& where, Released* released,
                    Effects* effects);
+  // Compaction has read a stored page, which is now at `where`. REQUIRES: the page exists.
   void page_moved(PageNumber number, PageLocation where, std::uint64_t header_bytes);
   // True: the page is forgotten, and each entry in memory that names it needs leave_failed().
   bool page_failed(PageNumber number, Effects* effects);
@@ -130,8 +107,9 @@ class PagedMessages {
   void purge(Deduplication* deduplication, Effects* effects);
   // The same for one page. REQUIRES: it is not resident.
   void purge_page(PageNumber number, Deduplication* deduplication, Effects* effects) {
-    settle_page(*pages_.at(number), deduplication, effects);
+    settle_page(*table_.pages.at(number), deduplication, effects);
   }
+  // Where pages were that nobody needs any more; for kPageGone.
   std::vector<PageLocation> take_gone_pages() { return std::exchange(gone_pages_, {}); }
 
   // For queues that are not read in order: paged_messages_random_access.cc. See ReadyList::loose().
@@ -181,38 +159,8 @@ class PagedMessages {
   bool restore(RestoredQueue restored, const std::function<bool(const Entry&)>& is_ready,
                Effects* effects);
 
-  // The survey reads pages whose bytes or deduplication values are unknown, one at a time and in
-  // the background: paged_messages_survey.cc.
-
-  // Call this after a restart, and when deduplication is turned on or off.
-  void start_survey(Effects* effects);
-  // Adds the values of the pages that the survey has not reached. Blocks while it reads them.
-  // Returns false if some pages are left.
-  bool read_unknown_values(Deduplication& deduplication);
-
-  // Expiry: paged_messages_expiry.cc.
-
-  // For an entry that is about to join the ready list.
-  void add_deadline(const Entry& entry);
-  // Forgets the deadlines of messages that are not in memory, once they are the majority.
-  void prune_deadlines();
-  // No page has a message that expires before.
-  MonotonicMs deadline() const { return pages_deadline_; }
-  // When expiry has something to do, given the next deadline of a message in memory.
-  std::optional<MonotonicMs> next_look(std::optional<MonotonicMs> in_memory) const;
-  // Takes what is due, or soon, out of pages in memory, and has one read that is not.
-  void look_at_due_pages(MonotonicMs now, Effects* effects);
-  // The first message that is due but must be read; nothing expires behind it.
-  const DuePoint& unread_due() const { return unread_due_; }
-  // What take_expired() would return at most. Valid until the next change.
-  const Entry* find_soon(MessageSeq seq) const {
-    const auto at = soon_.find(seq.value);
-    return at == soon_.end() ? nullptr : &at->second;
-  }
-  // Empty: no page has that message any more.
+  // Takes a message that PageExpiry has found. Empty: no page has it any more.
   std::optional<Entry> take_expired(MessageSeq seq, Effects* effects);
-  // The queue's time to live has changed.
-  void review_deadlines();
 
  private:
   Page& add_page(std::size_t level, std::shared_ptr<const std::vector<Entry>> run, bool resident);
@@ -238,50 +186,24 @@ class PagedMessages {
   bool restore_between(std::size_t level, std::vector<Entry>& entries, std::size_t* at,
                        std::uint64_t end, Effects* effects);
 
-  void continue_survey(Effects* effects);
-
   Effect& add_rewrite(const Entry& entry, Effects* effects) const;
   static void write(Page& page, Effects* effects);
-  static void read(Page& page, Effects* effects);
   void load(Page& page, std::vector<Entry> entries);
   void settle_page(Page& page, Deduplication* deduplication, Effects* effects);
   void drop_page(Page& page, Effects* effects);
-  MonotonicMs page_deadline(const Page& page) const;
-  void note_deadline(const Page& page);
-  void forget_due_page();
-  // Of a page that is not resident, keeps messages that are due or next to be so in memory.
-  // `entries`: all of the page that are alive.
-  void keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs now);
-  std::optional<Entry> take_soon(std::uint64_t seq);
-  void forget_soon();
 
   const config::QueueSettings& settings_;
   ReadyList& ready_;
-  Deadlines& deadlines_;
   const DeliveryMark& mark_;
   const PageSizes page_sizes_;
   const std::uint32_t* journal_file_;
   Budget& budget_;
-  PageReader* const reader_;
-  boost::unordered_flat_map<PageNumber, std::unique_ptr<Page>> pages_;
+  PageTable table_;
+  PageExpiry expiry_;
+  PageSurvey survey_;
   PageNumber last_page_ = 0;
-  std::uint64_t paged_ = 0;              // messages in pages only
-  std::uint64_t paged_bytes_ = 0;        // their bodies
-  MonotonicMs pages_deadline_ = kNever;  // no page has a message that expires before
   std::vector<PageLocation> gone_pages_;
   std::vector<PageNumber> fetching_;  // The pages that fetch() has last asked the store for.
-  std::vector<PageNumber> to_survey_;
-  PageNumber surveying_ = 0;  // The page that the survey waits for.
-
-  // Messages of pages that are not resident, by seq: those that are due next, so that a page is not
-  // read again for each. Some may have gone with their page.
-  boost::unordered_flat_map<std::uint64_t, Entry, std::hash<std::uint64_t>, std::equal_to<>,
-                            CountedAllocator<std::pair<const std::uint64_t, Entry>>>
-      soon_;
-  DuePoint unread_due_;
-  PageNumber due_page_ = 0;  // where that is; 0: there is none
-  bool reading_due_page_ = false;
-  MonotonicMs read_due_at_ = 0;  // the next page is not read for that before
 };
 
 }  // namespace leveret::queue

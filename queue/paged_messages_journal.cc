@@ -57,7 +57,7 @@ void PagedMessages::copy_to_pages(std::size_t level, const std::vector<Entry*>& 
                                   Effects* effects) {
   // Seqs of other pages must not lie between those of one.
   std::vector<std::uint64_t> borders;
-  for (const auto& [number, page] : pages_) {
+  for (const auto& [number, page] : table_.pages) {
     if (page->level == level) borders.push_back(page->alive.first());
   }
   std::sort(borders.begin(), borders.end());
@@ -80,7 +80,7 @@ void PagedMessages::copy_to_pages(std::size_t level, const std::vector<Entry*>& 
 }
 
 void PagedMessages::write_failed_again(Effects* effects) {
-  for (const auto& [number, page] : pages_) {
+  for (const auto& [number, page] : table_.pages) {
     if (page->failed && !page->resident) write(*page, effects);
   }
 }
@@ -95,7 +95,7 @@ bool PagedMessages::restore_between(std::size_t level, std::vector<Entry>& entri
     for (; *at < entries.size() && entries[*at].seq.value < too_far; ++*at) {
       Entry& entry = entries[*at];
       if (entry.page != 0 && !budget_.claim_rewrite(*entry.message, /*frees_file=*/false)) {
-        add_deadline(entry);
+        expiry_.add_deadline(entry);
         ready_.put_back(std::move(entry));
         has_loose = true;
         continue;
@@ -121,7 +121,7 @@ bool PagedMessages::restore(RestoredQueue restored,
     page.level = std::min(page.level, ready_.levels() - 1);
     if (page.resident) {
       if (page.count == 0) continue;
-      pages_.emplace(last_page_, std::make_unique<Page>(std::move(page)));
+      table_.pages.emplace(last_page_, std::make_unique<Page>(std::move(page)));
     } else {
       pages[page.level].push_back(std::move(page));
     }
@@ -142,7 +142,7 @@ bool PagedMessages::restore(RestoredQueue restored,
     std::size_t at = 0;
     const auto push_until = [&](std::uint64_t seq) {
       for (; at < entries[level].size() && entries[level][at].seq.value < seq; ++at) {
-        add_deadline(entries[level][at]);
+        expiry_.add_deadline(entries[level][at]);
         ready_.push(std::move(entries[level][at]));
       }
     };
@@ -153,20 +153,21 @@ bool PagedMessages::restore(RestoredQueue restored,
         has_loose |= restore_between(level, entries[level], &at, page.alive.first(), effects);
       }
       for (; at < entries[level].size() && entries[level][at].seq.value < page.alive.last(); ++at) {
-        add_deadline(entries[level][at]);
+        expiry_.add_deadline(entries[level][at]);
         ready_.put_back(std::move(entries[level][at]));
         has_loose = true;
       }
-      paged_ += page.count;
-      paged_bytes_ += page.body_bytes;
+      table_.count += page.count;
+      table_.body_bytes += page.body_bytes;
       ready_.append_page(page);
       const PageNumber number = page.number;
-      const auto added = pages_.emplace(number, std::make_unique<Page>(std::move(page))).first;
-      note_deadline(*added->second);
+      const auto added =
+          table_.pages.emplace(number, std::make_unique<Page>(std::move(page))).first;
+      expiry_.note_deadline(*added->second);
     }
     push_until(kEverything);
   }
-  start_survey(effects);
+  survey_.start(settings_.deduplicates, effects);
   return has_loose;
 }
 

@@ -27,7 +27,7 @@ PagedMessages::Located PagedMessages::locate(std::size_t level, std::uint64_t fr
   Located found;
   found.entry = ready_.first_from(level, MessageSeq(from));
   if (found.entry != nullptr) found.seq = found.entry->seq.value;
-  if (paged_ == 0 || found.seq == from) return found;
+  if (table_.count == 0 || found.seq == from) return found;
   const auto& numbers = ready_.pages(level);
   for (std::size_t i = index_reaching(level, from); i < numbers.size(); ++i) {
     const Page& page = *find_page(numbers[i]);
@@ -41,11 +41,11 @@ PagedMessages::Located PagedMessages::locate(std::size_t level, std::uint64_t fr
 }
 
 bool PagedMessages::fetch(PageNumber number, Effects* effects) {
-  Page& page = *pages_.find(number)->second;
+  Page& page = *table_.find(number);
   if (page.run != nullptr) {
     page.fetched = page.unchanged = true;
     load(page, alive_in_run(page));
-    if (page.failed) pages_.erase(number);
+    if (page.failed) table_.pages.erase(number);
     return true;
   }
   if (page.fetched) return false;
@@ -58,12 +58,12 @@ bool PagedMessages::fetch(PageNumber number, Effects* effects) {
   if (fetching_.size() >= kFetchesMax) return false;
   fetching_.push_back(number);
   page.fetched = page.unchanged = true;
-  read(page, effects);
+  request_read(page, effects);
   return false;
 }
 
 void PagedMessages::fetch_to_merge(PageNumber number, Effects* effects) {
-  Page& page = *pages_.find(number)->second;
+  Page& page = *table_.find(number);
   if (page.run != nullptr || page.fetched) return;
   fetch(number, effects);
   page.unchanged = false;
@@ -79,7 +79,7 @@ void PagedMessages::note_changed(const Entry& entry) {
 std::vector<const Page*> PagedMessages::unchanged_pages(std::size_t level,
                                                         bool or_restorable) const {
   std::vector<const Page*> found;
-  for (const auto& [number, page] : pages_) {
+  for (const auto& [number, page] : table_.pages) {
     if (page->level == level && page->resident && page->stored &&
         (page->unchanged || (or_restorable && !page->amended)))
       found.push_back(page.get());
@@ -88,7 +88,7 @@ std::vector<const Page*> PagedMessages::unchanged_pages(std::size_t level,
 }
 
 std::uint64_t PagedMessages::unload(PageNumber number) {
-  Page& page = *pages_.find(number)->second;
+  Page& page = *table_.find(number);
   SeqSet alive = page.alive.trimmed();
   const Page* next = page_reaching(page.level, alive.first());
   if (next != nullptr && next->alive.first() <= alive.last()) return 0;

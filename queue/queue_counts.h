@@ -15,7 +15,7 @@ struct QueueCounts {
   std::uint64_t unacked_bytes = 0;
   std::uint64_t paged = 0;           // of those ready, in pages only
   std::uint64_t dead = 0;            // kept until they can be dead-lettered; not ready, not unacked
-  std::uint64_t waiting = 0;         // see MessageQueue::set_waiting()
+  std::uint64_t waiting = 0;         // see LengthLimits::set_waiting()
   bool awaits_disk = false;          // see held_deaths.h
   bool waiting_awaits_disk = false;  // the waiting messages cannot move, because the disk is full
   std::uint64_t waiting_bytes = 0;

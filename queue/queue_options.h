@@ -5,7 +5,6 @@
 
 #include "config/model/arguments.h"
 #include "queue/budget.h"
-#include "queue/held_deaths.h"
 #include "queue/page.h"
 
 namespace leveret::queue {

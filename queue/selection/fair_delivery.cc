@@ -4,20 +4,24 @@
 
 namespace leveret::queue {
 
-FairDelivery::FairDelivery(Selection& selection, const Selection::Unacked& unacked)
+FairDelivery::FairDelivery(Selection& selection, const Selection::Parts& parts,
+                           MessageInspector& inspector, const RetryWaits& waits,
+                           const MessageGroups::Exists& exists, const Selection::Unacked& unacked)
     : selection_(selection),
-      parts_(selection.parts_),
-      turns_(parts_.ready.levels(), selection.exists_,
+      parts_(parts),
+      inspector_(inspector),
+      waits_(waits),
+      turns_(parts_.ready.levels(), exists,
              [this](const GroupTurns::Group& group) { offer_again(group); }),
       allowance_(parts_.paged.sizes()) {
   turns_.set_limit(*parts_.settings.group_concurrency);
   for (const auto& consumers : parts_.consumers.groups()) consumers->refused_tickets.restart_at(0);
   for (const Entry* entry : unacked)
-    turns_.add_active(selection_.key_of(*entry), selection_.place_of(*entry));
+    turns_.add_active(inspector_.key_of(*entry), selection_.place_of(*entry));
 }
 
 bool FairDelivery::has_indexed_all() const {
-  return selection_.grouped_up_to_ >= parts_.last_seq;
+  return selection_.grouped_up_to() >= parts_.last_seq;
 }
 
 bool FairDelivery::is_index_full() const {
@@ -28,7 +32,7 @@ bool FairDelivery::is_index_full() const {
 }
 
 void FairDelivery::note_published(const Entry& entry) {
-  const bool is_next = selection_.grouped_up_to_ + 1 == entry.seq.value;
+  const bool is_next = selection_.grouped_up_to() + 1 == entry.seq.value;
   if (parts_.ready.empty() || (is_next && !is_index_full())) selection_.add_to_group(entry);
 }
 
@@ -45,7 +49,7 @@ bool FairDelivery::index_backlog(MonotonicMs now, Effects* effects) {
 }
 
 ConsumerGroup* FairDelivery::offer(const Entry& entry) {
-  if (turns_.offering() != 1 || !list_takers() || !selection_.has_time()) return nullptr;
+  if (turns_.offering() != 1 || !list_takers() || !inspector_.has_time()) return nullptr;
   found_ = turns_.first_after(parts_.ready.level_of(*entry.message), 0);
   if (found_ == nullptr || found_->offered.seq != entry.seq.value) return nullptr;
   ConsumerGroup* taker = choose_taker(*found_, entry);
@@ -89,14 +93,14 @@ FairDelivery::Found FairDelivery::search(MonotonicMs now, Effects* effects) {
     } else if (!index_more(effects)) {
       break;
     }
-  } while (selection_.has_time());
+  } while (inspector_.has_time());
   return {.pending = true};
 }
 
 bool FairDelivery::index_more(Effects* effects) {
-  const std::uint64_t indexed = selection_.grouped_up_to_;
+  const std::uint64_t indexed = selection_.grouped_up_to();
   selection_.group_before(parts_.last_seq + 1, effects);
-  return selection_.grouped_up_to_ > indexed;
+  return selection_.grouped_up_to() > indexed;
 }
 
 GroupTurns::Group* FairDelivery::next_offer() {
@@ -111,15 +115,15 @@ FairDelivery::Found FairDelivery::try_offer(GroupTurns::Group& group, MonotonicM
                                             Effects* effects) {
   const std::uint64_t seq = group.offered.seq;
   // It was unacked when the groups were formed, and its group may have older messages.
-  if (seq > selection_.grouped_up_to_) return {.pending = !index_more(effects)};
+  if (seq > selection_.grouped_up_to()) return {.pending = !index_more(effects)};
   // Only a step that makes progress may use up the time, or the index could never grow.
   constexpr std::uint64_t kWorkPerTaker = 32;
-  selection_.spend(kWorkPerTaker * (1 + takers_.size()));
+  inspector_.spend(kWorkPerTaker * (1 + takers_.size()));
   const PagedMessages::Located next = parts_.paged.locate(group.offered.level, seq);
   if (next.entry != nullptr) selection_.note_restored(*next.entry, now);
   if (next.seq != seq) {
     turns_.remove(seq);
-  } else if (selection_.waits_.contains(seq)) {
+  } else if (waits_.contains(seq)) {
     // Its wait began before the groups were formed.
     turns_.serve(group);
   } else if (next.entry == nullptr) {
@@ -144,9 +148,9 @@ ConsumerGroup* FairDelivery::choose_taker(const GroupTurns::Group& group, const 
   for (ConsumerGroup* taker : takers_) {
     if (!taker->selector) return taker;
     if (!taker->refused_tickets.advance_to(level, group.ticket)) continue;
-    if (selection_.matches({.group = taker}, entry)) return taker;
+    if (inspector_.matches(*taker->selector, entry)) return taker;
     taker->refused_tickets.pass(level, group.ticket);
-    if (!selection_.has_time()) break;
+    if (!inspector_.has_time()) break;
   }
   return nullptr;
 }
@@ -196,7 +200,7 @@ bool FairDelivery::start_read(PageNumber number, Effects* effects) {
 bool FairDelivery::may_exceed_allowance(MonotonicMs now) {
   // Fast consumers will soon acknowledge, and so free groups whose messages are in memory.
   constexpr MonotonicMs kAckWaitMs = 5;
-  const bool has_unacked = turns_.active() > selection_.waits_.size();
+  const bool has_unacked = turns_.active() > waits_.size();
   if (takers_.empty() || !has_unacked || now >= delivered_at_ + kAckWaitMs) return true;
   wait_until_ = delivered_at_ + kAckWaitMs;
   return false;
@@ -210,7 +214,7 @@ bool FairDelivery::end_wait(MonotonicMs now) {
 
 void FairDelivery::sweep() {
   const auto is_active = [this](MessagePlace place) {
-    return selection_.waits_.contains(place.seq) || parts_.find_unacked(place.seq) != nullptr;
+    return waits_.contains(place.seq) || parts_.find_unacked(place.seq) != nullptr;
   };
   std::uint64_t oldest_seq = kEverything;
   for (std::size_t level = 0; level < parts_.ready.levels(); ++level)

@@ -14,12 +14,14 @@ namespace leveret::queue {
 // The search of a queue with x-group-concurrency. It takes the place of the Selection's scans, and
 // Selection documents the functions that both have. README.md in this folder explains the design.
 //
-// Lifetime: a member of its Selection, whose fields, rules and retry waits it uses.
+// Lifetime: a member of its Selection, as is everything that it is given.
 class FairDelivery {
  public:
   using Found = Selection::Found;
 
-  FairDelivery(Selection& selection, const Selection::Unacked& unacked);
+  FairDelivery(Selection& selection, const Selection::Parts& parts, MessageInspector& inspector,
+               const RetryWaits& waits, const MessageGroups::Exists& exists,
+               const Selection::Unacked& unacked);
 
   GroupTurns& turns() { return turns_; }
 
@@ -81,6 +83,8 @@ class FairDelivery {
 
   Selection& selection_;
   const Selection::Parts& parts_;
+  MessageInspector& inspector_;
+  const RetryWaits& waits_;
   GroupTurns turns_;
   ReadAllowance allowance_;
   // Deliveries wait for the first pass over the backlog until then. Nothing: it has not begun.

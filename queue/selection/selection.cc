@@ -10,9 +10,8 @@
 namespace leveret::queue {
 namespace {
 
-// In units of rule work: finding a message, and opening its properties.
+// In units of rule work: finding a message.
 constexpr std::uint64_t kStepWork = 32;
-constexpr std::uint64_t kOpenWork = 32;
 
 bool has_credit(const ConsumerSet::Group& group) {
   return !group.ready.empty();
@@ -36,15 +35,15 @@ Selection::~Selection() = default;
 
 void Selection::regroup(const Unacked& unacked) {
   const auto& group_by = parts_.settings.group_by;
-  group_field_ = group_by ? config::parse_group_field(*group_by) : nullptr;
+  inspector_.group_by(group_by ? config::parse_group_field(*group_by) : nullptr);
   groups_ = {};
   ungrouped_ = 0;
-  fields_ = nullptr;
+  inspector_.forget();
   involved_.clear();
   fair_.reset();
-  if (group_field_ && parts_.settings.groups_take_turns()) {
-    fair_ = std::make_unique<FairDelivery>(*this, unacked);
-  } else if (group_field_) {
+  if (inspector_.has_groups() && parts_.settings.groups_take_turns()) {
+    fair_ = std::make_unique<FairDelivery>(*this, parts_, inspector_, waits_, exists_, unacked);
+  } else if (inspector_.has_groups()) {
     for (const Entry* entry : unacked) add_to_group(*entry);
   }
   grouped_up_to_ = 0;
@@ -53,12 +52,12 @@ void Selection::regroup(const Unacked& unacked) {
 
 bool Selection::have_same_group(const Entry& before, const Entry& after) {
   // The fields are remembered by seq, which both versions share.
-  fields_ = nullptr;
-  if (!group_field_) return true;
-  const std::optional<GroupKey> key = key_of(before);
-  fields_ = nullptr;
-  const bool is_same = key == key_of(after);
-  fields_ = nullptr;
+  inspector_.forget();
+  if (!inspector_.has_groups()) return true;
+  const std::optional<GroupKey> key = inspector_.key_of(before);
+  inspector_.forget();
+  const bool is_same = key == inspector_.key_of(after);
+  inspector_.forget();
   return is_same;
 }
 
@@ -82,7 +81,7 @@ void Selection::restart_scans() {
 }
 
 void Selection::note_published(const Entry& entry) {
-  fields_ = nullptr;
+  inspector_.forget();
   if (fair_) fair_->note_published(entry);
 }
 
@@ -111,10 +110,10 @@ ConsumerSet::Group* Selection::offer_to_scans(const Entry& entry) {
     searchers_.push_back({&group->scan, group});
     can_take |= has_credit(*group);
   }
-  if (!can_take || !has_time()) return nullptr;
+  if (!can_take || !inspector_.has_time()) return nullptr;
 
   // A scan that has seen all messages has also added them to their groups.
-  const bool is_free = !group_field_ || add_to_group(entry);
+  const bool is_free = !inspector_.has_groups() || add_to_group(entry);
   ConsumerSet::Group* taker = nullptr;
   if (is_free) taker = uses_index ? choose_taker_with_index(entry) : choose_taker(entry);
   if (taker != nullptr || !is_free) {
@@ -129,7 +128,7 @@ ConsumerSet::Group* Selection::choose_taker(const Entry& entry) {
   sort_by_turn(&searchers_);
   for (const Searcher& searcher : searchers_) {
     if (!has_credit(*searcher.group)) continue;
-    if (!has_time()) break;
+    if (!inspector_.has_time()) break;
     if (searcher.is_certain || matches(searcher, entry)) return searcher.group;
     searcher.scan->pass_all(entry.seq.value);
   }
@@ -137,9 +136,9 @@ ConsumerSet::Group* Selection::choose_taker(const Entry& entry) {
 }
 
 ConsumerSet::Group* Selection::choose_taker_with_index(const Entry& entry) {
-  config::rule::FieldSource& fields = fields_of(entry, entry.delivery_count);
+  config::rule::FieldSource& fields = inspector_.fields_of(entry, entry.delivery_count);
   const std::vector<ScanSet::Candidate>& candidates = scans_->find(fields);
-  spend(fields.budget().spent());
+  inspector_.spend(fields.budget().spent());
   const auto is_idle = [](const ConsumerSet::Group& group) {
     return has_credit(group) && group.scan.notes() == 0;
   };
@@ -147,7 +146,7 @@ ConsumerSet::Group* Selection::choose_taker_with_index(const Entry& entry) {
     if (is_idle(*group)) searchers_.push_back({&group->scan, group, is_certain});
   }
   if (ConsumerSet::Group* taker = choose_taker(entry)) return taker;
-  const bool has_asked_all_idle = has_time();
+  const bool has_asked_all_idle = inspector_.has_time();
   for (const auto& [group, is_certain] : candidates) {
     if (!has_asked_all_idle || !is_idle(*group)) scans_->note(*group, place_of(entry));
   }
@@ -162,8 +161,9 @@ void Selection::sort_by_turn(std::vector<Searcher>* searchers) {
 }
 
 Selection::Found Selection::scan_for_consumers(MonotonicMs now, Effects* effects) {
-  fields_ = nullptr;
-  if (fair_ && (!has_time() || !fair_->index_backlog(now, effects))) return {.pending = true};
+  inspector_.forget();
+  if (fair_ && (!inspector_.has_time() || !fair_->index_backlog(now, effects)))
+    return {.pending = true};
   if (!pace_.allows(now)) return {};
   if (fair_) return fair_->find_for_consumers(now, effects);
   scans_->merge_if_cheaper(parts_.ready.size(), parts_.paged.count() > 0);
@@ -175,7 +175,8 @@ Selection::Found Selection::scan_for_consumers(MonotonicMs now, Effects* effects
       searchers_.push_back({&group->scan, group});
   }
   Found found;
-  if (!searchers_.empty()) found = has_time() ? search(now, effects) : Found{.pending = true};
+  if (!searchers_.empty())
+    found = inspector_.has_time() ? search(now, effects) : Found{.pending = true};
   if (found.entry != nullptr) return found;
   update_lag();
   // Consumers may just have joined a shared scan that is behind, and their drain waits for it.
@@ -184,7 +185,7 @@ Selection::Found Selection::scan_for_consumers(MonotonicMs now, Effects* effects
 }
 
 Selection::Found Selection::scan_for_get(MonotonicMs now, Effects* effects) {
-  fields_ = nullptr;
+  inspector_.forget();
   if (!pace_.allows(now)) return {};
   if (fair_ && !fair_->index_backlog(now, effects)) return {.pending = true};
   if (fair_) return fair_->find_for_get(now, effects);
@@ -211,10 +212,10 @@ Selection::Found Selection::search_level(std::size_t level, MonotonicMs now, Eff
     for (const Searcher& searcher : searchers_) from = std::min(from, searcher.scan->next(level));
     const PagedMessages::Located next = parts_.paged.locate(level, from);
     if (next.seq == kEverything) break;
-    spend(kStepWork + 4 * searchers_.size());
+    inspector_.spend(kStepWork + 4 * searchers_.size());
     involve(level, next.seq);
 
-    const bool is_grouped = !group_field_ || next.seq <= grouped_up_to_;
+    const bool is_grouped = !inspector_.has_groups() || next.seq <= grouped_up_to_;
     // A message that waits need not be read from the disk to be passed.
     const bool is_of_use = !involved_.empty() && !(is_grouped && waits(next.seq));
     if (is_of_use && next.entry == nullptr) {
@@ -233,10 +234,10 @@ Selection::Found Selection::search_level(std::size_t level, MonotonicMs now, Eff
         if (matches(searcher, *next.entry)) return {next.entry, searcher.group};
         if (!searcher.group->sharing.is_on) scans_->count_miss();
         searcher.scan->pass(level, next.seq);
-        if (!has_time()) break;
+        if (!inspector_.has_time()) break;
       }
     }
-    if (!has_time()) return {.pending = true};
+    if (!inspector_.has_time()) return {.pending = true};
   }
   for (const Searcher& searcher : searchers_) searcher.scan->pass(level, parts_.last_seq);
   return {};
@@ -257,14 +258,14 @@ bool Selection::shared_is_involved() const {
 void Selection::distribute(std::size_t level, const Entry& entry) {
   if (!shared_is_involved()) return;
   Scan& shared = *scans_->shared();
-  config::rule::FieldSource& fields = fields_of(entry, entry.delivery_count);
+  config::rule::FieldSource& fields = inspector_.fields_of(entry, entry.delivery_count);
   for (const auto& [group, is_certain] : scans_->find(fields)) {
     // A listed group is a searcher already, or it waits for a page.
     if (!group->sharing.is_listed && has_credit(*group))
       searchers_.push_back({&group->scan, group});
     scans_->note(*group, place_of(entry));
   }
-  spend(fields.budget().spent());
+  inspector_.spend(fields.budget().spent());
   shared.pass(level, entry.seq.value);
   // Its last group with credit may have left it.
   if (!scans_->shared_has_credit()) searchers_.erase(searchers_.begin());
@@ -307,9 +308,10 @@ Entry Selection::take(const Found& found, MonotonicMs now) {
 
 bool Selection::is_available(const Entry& entry, MonotonicMs now) {
   const std::uint64_t seq = entry.seq.value;
-  if (group_field_) {
-    const bool is_follower =
-        seq > grouped_up_to_ ? !add_to_group(entry) : !groups_.is_head(seq) && key_of(entry);
+  if (inspector_.has_groups()) {
+    const bool is_follower = seq > grouped_up_to_
+                                 ? !add_to_group(entry)
+                                 : !groups_.is_head(seq) && inspector_.key_of(entry);
     if (is_follower) return false;
   }
   note_restored(entry, now);
@@ -317,12 +319,12 @@ bool Selection::is_available(const Entry& entry, MonotonicMs now) {
 }
 
 bool Selection::group_before(std::uint64_t seq, Effects* effects) {
-  while (has_time()) {
+  while (inspector_.has_time()) {
     PagedMessages::Located oldest;
     std::size_t oldest_level = 0;
     for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
       if (parts_.ready.size(level) == 0) continue;
-      spend(kStepWork);
+      inspector_.spend(kStepWork);
       const PagedMessages::Located next = parts_.paged.locate(level, grouped_up_to_ + 1);
       if (next.seq >= oldest.seq) continue;
       oldest = next;
@@ -344,7 +346,7 @@ bool Selection::group_before(std::uint64_t seq, Effects* effects) {
 
 bool Selection::add_to_group(const Entry& entry) {
   grouped_up_to_ = entry.seq.value;
-  const std::optional<GroupKey> key = key_of(entry);
+  const std::optional<GroupKey> key = inspector_.key_of(entry);
   if (!key) ++ungrouped_;
   if (fair_) fair_->turns().add(key, place_of(entry));
   return fair_ || !key || groups_.add(*key, place_of(entry));
@@ -386,54 +388,6 @@ bool Selection::fetch(std::size_t level, PageNumber page, Effects* effects) {
   return false;
 }
 
-config::rule::FieldSource& Selection::fields_of(const Entry& entry, std::uint32_t delivery_count) {
-  // An exceeded budget may have left the body half parsed.
-  if (fields_ == nullptr || fields_seq_ != entry.seq || fields_delivery_count_ != delivery_count ||
-      fields_->budget().exceeded()) {
-    fields_ = delivery_count == 0 ? &parts_.reader->open(*entry.message)
-                                  : &parts_.reader->open_returned(*entry.message, delivery_count);
-    fields_delivery_count_ = delivery_count;
-    fields_seq_ = entry.seq;
-    spend(kOpenWork);
-  }
-  // Each consumer has a budget of its own, so that one costly rule does not affect the others.
-  fields_->budget() = config::rule::WorkBudget();
-  return *fields_;
-}
-
-config::rule::Value Selection::group_value(const Entry& entry) {
-  // A message must keep its group when it is returned, so the delivery count is left out.
-  config::rule::FieldSource& fields = fields_of(entry, 0);
-  const config::rule::Value value = fields.get(*group_field_);
-  spend(fields.budget().spent());
-  if (value.kind != config::rule::Value::Kind::kNull) return value;
-  return parts_.reader->read_large_body(*entry.message, *group_field_);
-}
-
-std::optional<GroupKey> Selection::key_of(const Entry& entry) {
-  return group_key(group_value(entry));
-}
-
-bool Selection::matches(const Searcher& searcher, const Entry& entry) {
-  if (searcher.group == nullptr || !searcher.group->selector) return true;
-  config::rule::FieldSource& fields = fields_of(entry, entry.delivery_count);
-  const bool holds = config::rule::holds(*searcher.group->selector->rule, fields);
-  spend(fields.budget().spent());
-  if (!fields.budget().exceeded()) return holds;
-  ++too_costly_;
-  return false;
-}
-
-void Selection::spend(std::uint64_t units) const {
-  if (parts_.reader != nullptr) parts_.reader->spend(units);
-}
-
-bool Selection::has_time() {
-  if (parts_.reader == nullptr || parts_.reader->has_time()) return true;
-  wake_up_ = true;
-  return false;
-}
-
 MessagePlace Selection::place_of(const Entry& entry) const {
   return MessagePlace::of(entry.seq.value, parts_.ready.level_of(*entry.message));
 }
@@ -457,7 +411,7 @@ void Selection::note_returned(const Entry& entry, std::optional<MonotonicMs> due
 void Selection::note_removed(MessageSeq seq) {
   waits_.remove(seq.value);
   yielded_.remove(seq.value);
-  if (!group_field_) return;
+  if (!inspector_.has_groups()) return;
   if (fair_) {
     fair_->turns().remove(seq.value);
     if (fair_->turns().needs_sweep()) sweep();
@@ -548,7 +502,7 @@ std::vector<Pin> Selection::pins(std::size_t level, std::uint64_t bytes) const {
   pin_scan(get_scan_);
   if (parts_.settings.max_length || parts_.settings.max_length_bytes) pin(0);
   if (limit_pin_ && limit_pin_->level == level) pin(limit_pin_->seq);
-  if (group_field_) pin(grouped_up_to_ + 1);
+  if (inspector_.has_groups()) pin(grouped_up_to_ + 1);
   const std::optional<MessagePlace> awaited = fair_ ? fair_->awaited() : std::nullopt;
   if (awaited && awaited->level == level) pin(awaited->seq);
   return found;

@@ -19,6 +19,7 @@
 #include "queue/selection/delivery_pace.h"
 #include "queue/selection/eviction.h"
 #include "queue/selection/message_groups.h"
+#include "queue/selection/message_inspector.h"
 #include "queue/selection/retry_waits.h"
 #include "queue/selection/scan.h"
 #include "queue/selection/selector.h"
@@ -122,7 +123,7 @@ class Selection {
     return fetch(level, page, effects);
   }
 
-  // See MessageQueue::page_out().
+  // See QueueStorage::page_out().
   std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes, const Unacked& unacked,
                          Effects* effects);
   SelectionCounts counts() const;
@@ -131,9 +132,15 @@ class Selection {
   std::optional<BlockedGroup> most_blocked_group();
   std::optional<std::string> group_of_unacked(MessageSeq seq);
 
- private:
-  friend class FairDelivery;
+  // Messages join their groups in the order of their seqs.
+  std::uint64_t grouped_up_to() const { return grouped_up_to_; }
+  // Adds all messages before `seq` to their groups. False: that is not finished.
+  bool group_before(std::uint64_t seq, Effects* effects);
+  // Returns false for a follower in groups_. REQUIRES: all earlier messages have been added.
+  bool add_to_group(const Entry& entry);
+  MessagePlace place_of(const Entry& entry) const;
 
+ private:
   // A scan that takes part in the current search.
   struct Searcher {
     Scan* scan = nullptr;
@@ -164,23 +171,15 @@ class Selection {
   void suspend_involved();
   // REQUIRES: all earlier messages are in their groups.
   bool is_available(const Entry& entry, MonotonicMs now);
-  // Adds all messages before `seq` to their groups. False: that is not finished.
-  bool group_before(std::uint64_t seq, Effects* effects);
-  // Returns false for a follower in groups_. REQUIRES: all earlier messages have been added.
-  bool add_to_group(const Entry& entry);
   // True: the messages of the page are in memory now.
   bool fetch(std::size_t level, PageNumber page, Effects* effects);
 
-  // With a `delivery_count` of 0, the headers are those that were published.
-  config::rule::FieldSource& fields_of(const Entry& entry, std::uint32_t delivery_count);
-  config::rule::Value group_value(const Entry& entry);
   std::optional<std::string> group_name_of(const Entry* entry);
-  std::optional<GroupKey> key_of(const Entry& entry);
-  bool matches(const Searcher& searcher, const Entry& entry);
-  void spend(std::uint64_t units) const;
-  bool has_time();
 
-  MessagePlace place_of(const Entry& entry) const;
+  bool matches(const Searcher& searcher, const Entry& entry) {
+    return searcher.group == nullptr || !searcher.group->selector ||
+           inspector_.matches(*searcher.group->selector, entry);
+  }
   void make_available(MessagePlace place);
   void restart_scans();
   void update_lag();
@@ -192,7 +191,6 @@ class Selection {
   const MonotonicMs started_at_;
   // Messages still carry the times of cancelled waits, which must not begin again.
   bool waits_cancelled_ = false;
-  std::shared_ptr<const config::rule::Field> group_field_;  // Null: there are no groups.
   MessageGroups groups_;
   std::unique_ptr<FairDelivery> fair_;  // If groups take turns, it replaces groups_ and the scans.
   DeliveryPace pace_;
@@ -210,15 +208,12 @@ class Selection {
   std::vector<Searcher> searchers_;
   std::vector<Searcher> involved_;
   bool has_suspended_ = false;
-  config::rule::FieldSource* fields_ = nullptr;  // Of the message `fields_seq_`, or null.
-  MessageSeq fields_seq_;
-  std::uint32_t fields_delivery_count_ = 0;
 
-  std::uint64_t too_costly_ = 0;
   std::uint64_t ungrouped_ = 0;
   std::uint32_t fetches_ = 0;
   bool lags_ = true;
   bool wake_up_ = false;
+  MessageInspector inspector_{parts_.reader, wake_up_};
 };
 
 }  // namespace leveret::queue

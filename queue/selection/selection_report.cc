@@ -8,9 +8,9 @@
 namespace leveret::queue {
 
 std::optional<std::string> Selection::group_name_of(const Entry* entry) {
-  if (entry == nullptr || !group_field_) return std::nullopt;
-  fields_ = nullptr;
-  return group_name(group_value(*entry));
+  if (entry == nullptr || !inspector_.has_groups()) return std::nullopt;
+  inspector_.forget();
+  return group_name(inspector_.group_value(*entry));
 }
 
 std::optional<std::string> Selection::group_of_unacked(MessageSeq seq) {
@@ -28,7 +28,8 @@ std::optional<BlockedGroup> Selection::most_blocked_group() {
 }
 
 SelectionCounts Selection::counts() const {
-  SelectionCounts counts{waits_.size(), groups_.size(), count_unmatched(), too_costly_, ungrouped_};
+  SelectionCounts counts{waits_.size(), groups_.size(), count_unmatched(), inspector_.too_costly(),
+                         ungrouped_};
   counts.is_paced = pace_.is_waiting();
   if (fair_) {
     counts.groups = fair_->turns().size();

@@ -43,7 +43,7 @@ std::vector<QueueKey> AttachedQueues::durable_or_paged() const {
 void AttachedQueues::for_each_stored_page(const std::function<void(QueueKey, const Page&)>& visit) {
   update_paged();
   for (const QueueKey key : paged_) {
-    find(key)->core().for_each_page([&](const Page& page) {
+    find(key)->core().pages().for_each_page([&](const Page& page) {
       if (page.stored) visit(key, page);
     });
   }
@@ -52,11 +52,11 @@ void AttachedQueues::for_each_stored_page(const std::function<void(QueueKey, con
 void AttachedQueues::update_paged() {
   if (std::exchange(has_unlisted_pages_, false)) {
     for (const auto& [key, queue] : queues_) {
-      if (queue->core().has_pages()) paged_.insert(key);
+      if (queue->core().pages().has_pages()) paged_.insert(key);
     }
   }
-  boost::unordered::erase_if(paged_,
-                             [this](QueueKey key) { return !find(key)->core().has_pages(); });
+  boost::unordered::erase_if(
+      paged_, [this](QueueKey key) { return !find(key)->core().pages().has_pages(); });
 }
 
 std::uint32_t AttachedQueues::oldest_needed() const {

@@ -99,7 +99,7 @@ PageCompaction::Batch PageCompaction::take_batch() {
   for (; !to_move_.empty() && read < kCopyReadBytes; to_move_.pop_back()) {
     const Candidate& next = to_move_.back();
     StoredQueue* queue = queues_.find(next.queue);
-    const Page* page = queue == nullptr ? nullptr : queue->core().find_page(next.page);
+    const Page* page = queue == nullptr ? nullptr : queue->core().pages().find_page(next.page);
     if (page == nullptr) continue;
     const std::uint64_t bytes = live_bytes_of(*page);
     if (live > 0 && live + bytes > std::min(kCopyLiveBytes, parts_.segment_bytes)) break;
@@ -176,14 +176,15 @@ void PageCompaction::finish(const Batch& batch, bool is_done) {
 
 void PageCompaction::apply(const Copy& copy) {
   StoredQueue* queue = queues_.find(copy.candidate.queue);
-  const Page* page = queue == nullptr ? nullptr : queue->core().find_page(copy.candidate.page);
+  const Page* page =
+      queue == nullptr ? nullptr : queue->core().pages().find_page(copy.candidate.page);
   if (copy.moved_to) jobs_.add_gone(page == nullptr ? *copy.moved_to : page->location);
   if (page == nullptr || copy.header_bytes == 0) return;
   pages_moved_ += copy.moved_to ? 1 : 0;
   was_misjudged_ |= !copy.moved_to;
   // Messages may have been settled during the copy.
-  queue->core().page_moved(page->number, copy.moved_to.value_or(page->location),
-                           copy.header_bytes * page->count / copy.page.count);
+  queue->core().pages().page_moved(page->number, copy.moved_to.value_or(page->location),
+                                   copy.header_bytes * page->count / copy.page.count);
 }
 
 }  // namespace leveret::queue::store

@@ -28,7 +28,7 @@ std::vector<LoadedMessage> to_loaded(std::vector<PageMessage> messages, const Pa
 
 void PageJobs::page_out(QueueKey key, PageNumber number) {
   StoredQueue* queue = queues_.find(key);
-  const Page* page = queue == nullptr ? nullptr : queue->core().find_page(number);
+  const Page* page = queue == nullptr ? nullptr : queue->core().pages().find_page(number);
   if (page == nullptr || page->run == nullptr) return;
   page_writes_.push_back({key, number, page->run});
 }
@@ -71,10 +71,10 @@ void PageJobs::pages_written(const std::vector<PageWrite>& pages,
   if (!written) parts_.on_disk_error(written.error());
   for (std::size_t i = 0; i < pages.size(); ++i) {
     const bool found = queues_.tell(pages[i].queue, [&](MessageQueue& core, Effects* effects) {
-      if (!written) return core.page_failed(pages[i].page, effects);
+      if (!written) return core.storage().page_failed(pages[i].page, effects);
       queues_.note_pages(pages[i].queue);
-      MessageQueue::Released released;
-      core.page_stored(pages[i].page, (*written)[i], &released, effects);
+      PagedMessages::Released released;
+      core.pages().page_stored(pages[i].page, (*written)[i], &released, effects);
       for (const auto& [file, count] : released) queues_.unneed(file, count);
     });
     if (!found && written) gone_.push_back((*written)[i]);
@@ -83,7 +83,7 @@ void PageJobs::pages_written(const std::vector<PageWrite>& pages,
 
 void PageJobs::page_in(QueueKey key, PageNumber number, const Claim& claim) {
   StoredQueue* queue = queues_.find(key);
-  const Page* page = queue == nullptr ? nullptr : queue->core().find_page(number);
+  const Page* page = queue == nullptr ? nullptr : queue->core().pages().find_page(number);
   if (page == nullptr || !page->stored) return;
   post_read(
       key, page->location, !page->survey_only,
@@ -108,7 +108,7 @@ void PageJobs::recount(QueueKey key, const PageLocation& where,
                        const std::vector<LoadedMessage>& loaded) {
   StoredQueue* queue = queues_.find(key);
   if (queue == nullptr) return;
-  queue->core().for_each_page([&](const Page& page) {
+  queue->core().pages().for_each_page([&](const Page& page) {
     if (page.location.segment != where.segment || page.location.offset != where.offset) return;
     const auto readable = std::ranges::count_if(loaded, [&](const LoadedMessage& message) {
       return page.alive.contains(message.seq.value);
@@ -160,7 +160,8 @@ std::vector<PageLocation> PageJobs::take_gone() {
 
 void PageJobs::page_gone(QueueKey key) {
   if (StoredQueue* queue = queues_.find(key)) {
-    for (const PageLocation& where : queue->core().take_gone_pages()) gone_.push_back(where);
+    for (const PageLocation& where : queue->core().pages().take_gone_pages())
+      gone_.push_back(where);
   }
 }
 

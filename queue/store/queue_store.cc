@@ -121,7 +121,7 @@ void QueueStore::mark(Key key, const Effect& effect) {
   batch_.add_mark({key, effect.seq.value});
   when_durable([this, key, count = effect.count](bool durable) {
     if (!durable) return;
-    queues_.tell(key, [count](MessageQueue& core, Effects*) { core.mark_durable(count); });
+    queues_.tell(key, [count](MessageQueue& core, Effects*) { core.mark().note_durable(count); });
   });
 }
 

@@ -13,7 +13,7 @@ namespace {
 
 bool has_unstored_page(const MessageQueue& core) {
   bool found = false;
-  core.for_each_page([&](const Page& page) { found |= !page.stored; });
+  core.pages().for_each_page([&](const Page& page) { found |= !page.stored; });
   return found;
 }
 
@@ -114,7 +114,7 @@ void StateCollector::start() {
 void StateCollector::search() {
   const bool is_complete = visit_queues([this](QueueKey key, MessageQueue& core) {
     if (!is_durable(key)) return;
-    const std::uint64_t bytes = core.bytes_in_journal(collecting_->up_to);
+    const std::uint64_t bytes = core.storage().bytes_in_journal(collecting_->up_to);
     // Pages that could not be written are tried again now, too.
     if (bytes > 0 || has_unstored_page(core)) collecting_->for_next_phase.push_back(key);
     collecting_->leaving_bytes += bytes;
@@ -130,7 +130,7 @@ void StateCollector::leave_journal() {
   if (!rewrite && !budget_.has_room(DiskUse::kFreeingPages, bytes)) return enter(Phase::kLeft);
   const bool is_complete = visit_queues([&](QueueKey key, MessageQueue&) {
     queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
-      core.leave_journal(collecting_->up_to, rewrite, effects);
+      core.storage().leave_journal(collecting_->up_to, rewrite, effects);
     });
   });
   if (is_complete) enter(Phase::kLeft);
@@ -149,7 +149,7 @@ void StateCollector::record_queues(std::uint32_t format_limit) {
     // A message that moves from one page to another is in neither until the new one is stored.
     if (pages_.being_written() > 0 && has_unstored_page(core))
       return collecting_->for_next_phase.push_back(key);
-    core.for_each_page([this](const Page& page) {
+    core.pages().for_each_page([this](const Page& page) {
       ++visited_;
       if (page.stored) collecting_->measurement.add(page);
     });
@@ -162,12 +162,12 @@ void StateCollector::record_queues(std::uint32_t format_limit) {
 
 void StateCollector::record(QueueKey key, MessageQueue& core, std::uint32_t format_limit) {
   State& state = collecting_->state;
-  state.bytes_bound_to_journal += core.bytes_bound_to_journal();
+  state.bytes_bound_to_journal += core.storage().bytes_bound_to_journal();
   QueueState one;
   one.queue = key;
   one.last_seq = core.last_seq();
-  one.delivered_up_to = core.delivery_mark();
-  core.for_each_page([&](const Page& page) {
+  one.delivered_up_to = core.mark().requested();
+  core.pages().for_each_page([&](const Page& page) {
     if (!page.stored) return;
     Page saved = page_to_save(page, key, held_);
     if (saved.alive.size() > 0) one.pages.push_back(std::move(saved));

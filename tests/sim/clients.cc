@@ -9,7 +9,7 @@
 
 namespace leveret::sim {
 
-using Settlement = server::SettleMail::Kind;
+using Settlement = server::SettleKind;
 
 void Clients::consume(std::size_t loop, bool no_ack, std::uint16_t prefetch,
                       std::string_view rule) {

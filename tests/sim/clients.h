@@ -28,7 +28,7 @@ class Clients final : public server::Receiver {
   std::size_t consumers() const { return consumers_.size(); }
   Taken deliver(const queue::Effect& delivery) override;
   void get(bool no_ack);
-  void settle(server::SettleMail::Kind kind, const std::vector<std::uint64_t>& seqs);
+  void settle(server::SettleKind kind, const std::vector<std::uint64_t>& seqs);
   // The settlement is written by that loop, and again by the queue's when that hears of it.
   void ack_elsewhere(std::size_t loop, std::uint64_t seq);
   void purge();

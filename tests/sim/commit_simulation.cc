@@ -170,7 +170,7 @@ class CommitSimulation final : public server::Receiver {
       const Held held = transaction.acked.emplace_back(held_.back());
       held_.pop_back();
       const server::QueueHost& source = host(sent_[held.id].queue);
-      work.settlements.push_back({{server::SettleMail::Kind::kAck, source.id(), {held.seq}}});
+      work.settlements.push_back({{server::SettleKind::kAck, source.id(), {held.seq}}});
       work.stored_acks.push_back({source.store_key(), held.seq.value});
       trace("    acks %lu", held.id);
     }

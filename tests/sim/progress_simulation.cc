@@ -22,7 +22,7 @@ namespace {
 
 using queue::store::below;
 using queue::store::chance;
-using Answer = server::SettleMail::Kind;
+using Answer = server::SettleKind;
 
 constexpr std::uint64_t kWatermarkBytes = 32U << 20;
 constexpr std::uint64_t kDiskLimitBytes = 6U << 20;
@@ -92,7 +92,7 @@ class Pressure {
     for (const QueuePlan& each : plan_.queues) {
       life_->turn(each.loop, [&] {
         const queue::QueueCounts counts = host(each).counts();
-        const queue::HeldDeaths* held = host(each).core().held_deaths();
+        const queue::HeldDeaths::Waiting* held = host(each).core().held_deaths().waiting();
         text +=
             fmt::format(" {}/{}/{}", counts.ready, counts.paged, held != nullptr ? held->count : 0);
       });

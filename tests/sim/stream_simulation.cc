@@ -63,7 +63,7 @@ class StreamClient final : public server::Receiver {
     std::erase_if(held_, [&](const auto& one) {
       if (random() % 100 >= percent) return false;
       if (resumes_) book_.acknowledged.insert(one.second);
-      host_.settle(server::SettleMail::Kind::kAck, {&one.first, 1});
+      host_.settle(server::SettleKind::kAck, {&one.first, 1});
       return true;
     });
   }
@@ -71,7 +71,7 @@ class StreamClient final : public server::Receiver {
   void leave() {
     host_.cancel(id_);
     for (const auto& one : std::exchange(held_, {}))
-      host_.settle(server::SettleMail::Kind::kRequeue, {&one.first, 1});
+      host_.settle(server::SettleKind::kChannelClosed, {&one.first, 1});
   }
 
   std::size_t loop() const { return host_.id().loop; }

@@ -9,7 +9,7 @@ namespace leveret::sim {
 
 using namespace queue;
 using namespace queue::store;
-using Settlement = server::SettleMail::Kind;
+using Settlement = server::SettleKind;
 
 void Workload::open_queues() {
   for (const QueuePlan& queue : plan_.queues) life_.add_queue(queue);

@@ -198,7 +198,7 @@ std::optional<queue::Got> BlockingClient::get(const std::string& queue) {
   return call<GetResult>(operation).got;
 }
 
-void BlockingClient::settle_and_close(SettleMail::Kind kind) {
+void BlockingClient::settle_and_close(SettleKind kind) {
   call<ErrorResult>([kind](RequestConnection& connection, const auto& then) {
     connection.settle(kind);
     connection.close([then] { then(std::nullopt); });

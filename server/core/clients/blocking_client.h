@@ -69,7 +69,7 @@ class BlockingClient {
   // Empty: the queue has no message. All calls must name the same queue.
   std::optional<queue::Got> get(const std::string& queue);
   // Settles all messages of get(). Nothing else can be called afterwards.
-  void settle_and_close(SettleMail::Kind kind);
+  void settle_and_close(SettleKind kind);
 
  private:
   struct CloseNotice;

@@ -230,7 +230,7 @@ void ClientConsumers::pass_on(const ClientConsumer& consumer, MessageSeq seq, st
       return host->settle(Kind::kUndeliverable, {&seq, 1});
     // The consumer pauses, so that it is not chosen again.
     host->pause(id, kPausedByOutput);
-    host->settle(may_drop ? Kind::kFail : Kind::kUndeliver, {&seq, 1});
+    host->settle(may_drop ? Kind::kRequeueFailed : Kind::kNeverSent, {&seq, 1});
     home.call_at(home.now() + kPauseMs, [id, queue](Loop& same) {
       if (QueueHost* still = queues_of(same).find(queue)) still->resume(id, kPausedByOutput);
     });
@@ -306,7 +306,7 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
   const auto orphaned = [id = queue.id(), no_ack = terms.no_ack](Loop& loop, const Answer& answer) {
     if (!answer.got) return;
     if (no_ack) return discard_delivery(loop, id, kConsumerHasLeft);
-    loop.send(id.loop, SettleMail{Kind::kUndeliver, id, {answer.got->seq}});
+    loop.send(id.loop, SettleMail{Kind::kNeverSent, id, {answer.got->seq}});
   };
   ask_queue<Answer>(connection_, queue.id(), std::move(question), std::move(answered), orphaned);
 }
@@ -335,7 +335,7 @@ void ClientConsumers::note_rejections(Kind kind, const Entries& entries) const {
     }
   }
   // A requeue may have reached a delivery limit.
-  const bool may_be_dead = kind == Kind::kReject || kind == Kind::kNack || kind == Kind::kFail;
+  const bool may_be_dead = rule_of(kind).is_answer && rule_of(kind).may_dead_letter();
   const Loop& loop = connection_.loop();
   if (may_be_dead && queues_of(loop).dead_letters().any_moving())
     connection_.note_pending_rejection(loop.index());
@@ -383,9 +383,10 @@ void ClientConsumers::return_all(Connection::LoopSet* loops, bool blameless) {
   for (const Entry& entry : entries) {
     if (entry.queue.loop != connection_.loop().index()) loops->insert(entry.queue.loop);
   }
-  const Kind kind = blameless || connection_.is_interrupted() ? Kind::kRelease : Kind::kRequeue;
+  const Kind kind =
+      blameless || connection_.is_interrupted() ? Kind::kInterrupted : Kind::kChannelClosed;
   // Stopping a shovel is not a failed delivery.
-  settle(connection_.kind() == ConnectionKind::kShovel ? Kind::kUndeliver : kind, entries);
+  settle(connection_.kind() == ConnectionKind::kShovel ? Kind::kNeverSent : kind, entries);
 }
 
 // Timeouts.

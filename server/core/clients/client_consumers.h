@@ -50,7 +50,7 @@ class ClientConsumers : public ListedChannel {
  public:
   using Entry = UnackedDeliveries::Entry;
   using Entries = std::vector<Entry>;
-  using Kind = SettleMail::Kind;
+  using Kind = SettleKind;
 
   ClientConsumers(Connection& connection, ChannelId channel, std::uint32_t generation = 0)
       : connection_(connection), channel_(channel), generation_(generation) {
@@ -147,7 +147,7 @@ class ClientConsumers : public ListedChannel {
   // Calls then() when the queue has handled the settlements so far, and their dead letters.
   void when_settled(const QueueId& queue, const std::function<void()>& then);
   // Requeues the deliveries of one cancelled consumer.
-  void requeue(ConsumerKey key, Kind kind = Kind::kRequeue);
+  void requeue(ConsumerKey key, Kind kind = Kind::kChannelClosed);
   // Settles the oldest delivery of each of these consumers. Adds the other loops.
   void settle_oldest(const std::set<ConsumerKey>& keys, Kind kind, Connection::LoopSet* loops);
   // The channel ends, after cancel_all(). `blameless`: no delivery limit counts the returns.

@@ -60,7 +60,7 @@ void ClientConsumers::move_deferred_to(Commit* work, std::uint64_t transaction) 
             pending.was_refused = true;
             (*self)->deferred_.push_back(std::move(pending));
           } else {
-            settle_deliveries(loop, Kind::kRelease, pending.entries);
+            settle_deliveries(loop, Kind::kInterrupted, pending.entries);
           }
         }
       });

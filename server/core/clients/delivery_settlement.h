@@ -16,10 +16,10 @@ namespace leveret::server {
 // May reorder `entries`. A queue of this loop may deliver more messages before the call returns.
 // As a call, this would add instructions to every acknowledgement.
 [[gnu::always_inline]] inline void settle_deliveries(
-    Loop& loop, SettleMail::Kind kind, std::vector<UnackedDeliveries::Entry>& entries) {
+    Loop& loop, SettleKind kind, std::vector<UnackedDeliveries::Entry>& entries) {
   // An acknowledgement holds once it was answered for, even if this process dies before the queue's
   // loop has heard of it.
-  if (kind == SettleMail::Kind::kAck) {
+  if (kind == SettleKind::kAck) {
     for (const auto& entry : entries) {
       if (entry.store_key != 0) store_of(loop).settle_elsewhere(entry.store_key, entry.seq);
     }

@@ -82,7 +82,7 @@ void LoopConnections::on_delivery(const DeliverMail& mail) {
   Connection* connection = find(mail.to.connection);
   if (connection != nullptr && connection->on_delivery(mail)) return;
   if (mail.no_ack) return discard_delivery(loop_, mail.queue, kConsumerHasLeft);
-  loop_.send(mail.queue.loop, SettleMail{SettleMail::Kind::kUndeliver, mail.queue, {mail.seq}});
+  loop_.send(mail.queue.loop, SettleMail{SettleKind::kNeverSent, mail.queue, {mail.seq}});
   // The consumer may still exist, and only have had no room for the message.
   loop_.send(mail.queue.loop,
              CreditMail{mail.queue, mail.queue_consumer, mail.message->footprint()});

@@ -58,7 +58,7 @@ bool SessionQueue::has_ready(MessageSeq seq) const {
   for (std::size_t level = 0;; ++level) {
     cursor.levels_done = level;
     cursor.after = MessageSeq(seq.value - 1);
-    const queue::Look seen = host_->core().look(&cursor, 1);
+    const queue::Look seen = host_->core().view().look(&cursor, 1);
     if (seen.page != nullptr && seen.page->alive.contains(seq.value)) return true;
     if (std::ranges::find(seen.entries, seq, &queue::Entry::seq) != seen.entries.end()) return true;
     // A look that finds nothing has gone through all lower priorities, too.
@@ -69,7 +69,7 @@ bool SessionQueue::has_ready(MessageSeq seq) const {
 std::vector<queue::Entry> SessionQueue::ready_after(MessageSeq seq) const {
   queue::Cursor cursor;
   cursor.after = seq;
-  return host_->core().look(&cursor, last_seq().value - seq.value).entries;
+  return host_->core().view().look(&cursor, last_seq().value - seq.value).entries;
 }
 
 bool SessionQueue::append(const queue::MessageRef& message) const {
@@ -90,7 +90,7 @@ bool SessionQueue::move_in(const queue::MessageRef& copy, const QueueId& from, M
   record.close();
   // The other queue writes a settlement of its own, which must not be durable before the copy.
   store.when_durable([loop = loop_, from, seq](bool durable) {
-    if (durable) loop->send(from.loop, SettleMail{SettleMail::Kind::kAck, from, {seq}});
+    if (durable) loop->send(from.loop, SettleMail{SettleKind::kAck, from, {seq}});
   });
   return true;
 }

@@ -56,7 +56,7 @@ class SessionQueue {
   // For the ledger, whose consumer is hidden and has no limits. Its CancelMail has the key 0.
   ConsumerId consume(ConnectionId connection, Receiver* receiver) const;
   void cancel(ConsumerId consumer) const { host_->cancel(consumer); }
-  void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) const {
+  void settle(SettleKind kind, std::span<const MessageSeq> seqs) const {
     host_->settle(kind, seqs);
   }
 

@@ -15,7 +15,7 @@ void inspect_queue(Connection& connection, const ReadableQueue& queue,
                          id = connection.id()](QueueHost* host, const auto& reply) {
     if (host == nullptr) return reply({no_queue});
     reply({host->check_owner(id), host->stream() != nullptr, host->counts().consumers > 0,
-           host->core().has_exclusive_consumer()});
+           host->core().consumers().has_exclusive()});
   };
   ask_queue<InspectedQueue>(connection, queue.id(), question, std::move(then));
 }

@@ -93,7 +93,7 @@ void RequestConnection::get(const std::string& queue, Callback<GetResult> then) 
             });
 }
 
-void RequestConnection::settle(SettleMail::Kind kind) {
+void RequestConnection::settle(SettleKind kind) {
   loop_->assert_home();
   ClientConsumers::Entries entries;
   gets_.unacked().take_all(&entries);

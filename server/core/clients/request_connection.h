@@ -29,7 +29,7 @@ class RequestConnection final : public Connection {
   // The message stays unacknowledged until settle().
   void get(const std::string& queue, Callback<GetResult> then);
   // Settles all messages of get().
-  void settle(SettleMail::Kind kind);
+  void settle(SettleKind kind);
   // Requeues what is not settled, and ends. then() runs when all of that has taken effect.
   void close(const std::function<void()>& then);
   // As close(), also in the middle of an operation, and without an answer.

@@ -161,8 +161,8 @@ void SocketWatchdog::discard_unsent() {
   for (const auto& [queue, count] : counts) {
     tell_queue(connection_.loop(), queue, [found = count](QueueHost& host) {
       if (host.stream() != nullptr) return;
-      const std::uint64_t lost = std::min(found, host.core().balance().acknowledged);
-      host.core().count_as_discarded(lost);
+      const std::uint64_t lost = std::min(found, host.core().departures().balance().acknowledged);
+      host.core().departures().count_as_discarded(lost);
       discard(host, {.count = lost, .because = kBecause});
     });
   }

@@ -126,7 +126,7 @@ void QueueDeletion::set_leaving(bool is_leaving) const {
 
 bool QueueDeletion::keeps_messages(Loop& home, QueueHost& host) const {
   constexpr DiscardReason kReason = DiscardReason::kQueueDeleted;
-  return host.core().keeps(kReason) && !with_vhost_ &&
+  return host.core().departures().keeps(kReason) && !with_vhost_ &&
          !queues_of(home).waiting_queues().target_intends(id_, {kReason});
 }
 
@@ -215,7 +215,7 @@ void QueueDeletion::carry_out(Loop& home, const Reply<QueueDeleted>& reply) {
   if (auto error = host->refuse_delete(wanted_.if_unused, wanted_.if_empty))
     return reply(home, {std::move(error)});
   const bool keeps = keeps_messages(home, *host);
-  if (!keeps) host->core().set_kept_reasons({});
+  if (!keeps) host->core().departures().set_kept_reasons({});
   const std::uint64_t ready = drained_ + host->prepare_delete(false, false, actor_).ready;
   const queue::store::QueueKey key = host->store_key();
   queues_of(home).remove(id_);

@@ -26,7 +26,7 @@ class BalanceCheck : public std::enable_shared_from_this<BalanceCheck> {
       queues_.pop_back();
       QueueHost* host = queues_of(home_).find(current_);
       if (host == nullptr) continue;
-      host->core().for_each_page(
+      host->core().pages().for_each_page(
           [this](const queue::Page& page) { pages_.push_back(page.number); });
       note(*host, host->core().check_balance(), /*is_corruption=*/false);
       work += host->core().counts().ready + host->core().counts().unacked;
@@ -41,13 +41,14 @@ class BalanceCheck : public std::enable_shared_from_this<BalanceCheck> {
       const queue::PageNumber number = pages_.back();
       pages_.pop_back();
       QueueHost* host = queues_of(home_).find(current_);
-      const queue::Page* page = host == nullptr ? nullptr : host->core().find_page(number);
+      const queue::Page* page = host == nullptr ? nullptr : host->core().pages().find_page(number);
       if (page == nullptr || page->resident || !page->stored) continue;
       store_of(home_).read_page(
           host->store_key(), page->location,
           [self = shared_from_this(), number](const auto& messages, const auto& damages) {
             if (QueueHost* same = queues_of(self->home_).find(self->current_))
-              self->note(*same, same->core().check_page(number, messages), !damages.empty());
+              self->note(*same, check_page(same->core().pages().find_page(number), messages),
+                         !damages.empty());
             self->resume();
           });
       return true;

@@ -62,7 +62,7 @@ void browse_batch(Loop& home, const QueueId& queue, queue::Cursor cursor, std::s
                   const std::function<void(std::optional<BrowsedBatch>)>& then) {
   QueueHost* host = queues_of(home).find(queue);
   if (host == nullptr) return then(std::nullopt);
-  queue::Look seen = host->core().look(&cursor, most);
+  queue::Look seen = host->core().view().look(&cursor, most);
   const bool is_end = seen.page == nullptr && seen.entries.empty();
   const auto answer = [then, cursor, is_end](std::vector<queue::Entry> entries) {
     std::erase_if(entries, [&](const queue::Entry& entry) { return entry.seq > *cursor.last; });
@@ -76,9 +76,9 @@ void browse_batch(Loop& home, const QueueId& queue, queue::Cursor cursor, std::s
     // If the page is no longer the next thing, its messages may have moved during the read.
     const queue::Cursor before{cursor.levels_done, after, cursor.last};
     queue::Cursor again = before;
-    const queue::Page* next = same->core().look(&again, 1).page;
+    const queue::Page* next = same->core().view().look(&again, 1).page;
     if (next == nullptr || next->number != page) return then(BrowsedBatch{{}, before});
-    answer(same->core().still_ready(page, after, std::move(loaded)));
+    answer(same->core().view().still_ready(page, after, std::move(loaded)));
   };
   store_of(home).read_page(host->store_key(), seen.page->location, read);
 }
@@ -177,7 +177,7 @@ std::vector<queue::HeldEntry> QueueBrowser::next_held() {
   if (!held_after_) held_after_ = MessageSeq();
   if (!held_left_) {
     with_queue(home_, queue_, [this](QueueHost& host, const auto& done) {
-      held_left_ = host.core().held_seqs();
+      held_left_ = host.core().view().held_seqs();
       done(true);
     });
     std::erase_if(*held_left_,
@@ -188,7 +188,7 @@ std::vector<queue::HeldEntry> QueueBrowser::next_held() {
   while (entries.empty() && !held_left_->empty()) {
     with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
       for (std::size_t i = 0; i < kBrowseBatch && !held_left_->empty(); ++i) {
-        if (auto held = host.core().look_at_held(held_left_->back()))
+        if (auto held = host.core().view().look_at_held(held_left_->back()))
           entries.push_back(std::move(*held));
         held_left_->pop_back();
       }
@@ -233,7 +233,7 @@ std::vector<std::size_t> QueueBrowser::begin_move(std::span<const queue::Entry> 
       if (host.is_draining()) return done(true);
       std::vector<MessageSeq> seqs;
       for (std::size_t i = 0; i < shown.size(); ++i) {
-        if (!host.core().is_ready(shown[i])) continue;
+        if (!host.core().view().is_ready(shown[i])) continue;
         ready.push_back(i);
         seqs.push_back(shown[i].seq);
       }

@@ -12,7 +12,7 @@
 namespace leveret::server {
 
 void CommitShare::add(Commit::Settlement settlement) {
-  has_returns_ |= settlement.kind != SettleMail::Kind::kAck;
+  has_returns_ |= settlement.kind != SettleKind::kAck;
   settlements_.push_back(std::move(settlement));
 }
 
@@ -28,7 +28,7 @@ bool CommitShare::reserve(Loop& home, const Commit& commit) {
   std::map<QueueId, std::vector<const queue::Message*>> limited;
   for (const Copy& copy : copies_) {
     QueueHost* host = queues_of(home).find(copy.queue);
-    if (host != nullptr && host->core().limits_admission())
+    if (host != nullptr && host->core().limits().limits_admission())
       limited[copy.queue].push_back(commit.publishes[copy.publish].message.get());
   }
   for (const auto& [id, messages] : limited) {
@@ -48,15 +48,15 @@ bool CommitShare::reserve(Loop& home, const Commit& commit) {
 
 void CommitShare::cancel_reservations(const Loop& home) {
   for (const auto& [id, reservation] : std::exchange(reservations_, {})) {
-    if (QueueHost* host = queues_of(home).find(id)) host->core().cancel_reservation(reservation);
+    if (QueueHost* host = queues_of(home).find(id))
+      host->core().limits().cancel_reservation(reservation);
   }
 }
 
 // Otherwise a new message could be dropped as a duplicate of one that the same commit removes.
 void CommitShare::release_deduplication_values(const Loop& home) const {
   for (const Commit::Settlement& settlement : settlements_) {
-    if (settlement.kind != SettleMail::Kind::kAck && settlement.kind != SettleMail::Kind::kReject)
-      continue;
+    if (!rule_of(settlement.kind).removes()) continue;
     QueueHost* host = queues_of(home).find(settlement.queue);
     if (host == nullptr) continue;
     for (const MessageSeq seq : settlement.seqs) host->core().release_value(seq);

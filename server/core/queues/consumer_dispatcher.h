@@ -89,9 +89,9 @@ class ConsumerDispatcher {
 
   // Makes about `budget` deliveries at most. Returns true if it stopped because of the budget.
   virtual bool pump(std::size_t budget) = 0;
-  virtual void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) = 0;
+  virtual void settle(SettleKind kind, std::span<const MessageSeq> seqs) = 0;
   // As settle(), for a requeue or a rejection. The messages of a stream never change.
-  virtual void settle_amended(SettleMail::Kind kind, std::span<const MessageSeq> seqs,
+  virtual void settle_amended(SettleKind kind, std::span<const MessageSeq> seqs,
                               const queue::Amendment& /*amendment*/) {
     settle(kind, seqs);
   }

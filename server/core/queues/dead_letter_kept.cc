@@ -44,7 +44,7 @@ void DeadLetters::publish_kept(const Letter& letter) {
   // was rejected.
   if (!source->settings().dead_letter_exchange) return fail(letter);
   const auto vhost = routes_of(loop_).find(letter.vhost);
-  const std::uint64_t tried = source->core().too_costly_under(letter.effect.seq);
+  const std::uint64_t tried = source->core().departures().too_costly_under(letter.effect.seq);
   if (tried != 0 && vhost != nullptr && vhost->routes->version() == tried) {
     return postpone(letter, tried);
   }

@@ -54,9 +54,9 @@ void DiscardBound::recount() {
   std::erase_if(queues_, [&](const QueueId& id) {
     QueueHost* host = queues_of(loop_).find(id);
     if (host == nullptr) return true;
-    bytes_ += host->core().stored_bytes();
-    for (const MessageSeq seq : host->core().held_seqs()) {
-      if (const auto held = host->core().look_at_held(seq))
+    bytes_ += host->core().view().stored_bytes();
+    for (const MessageSeq seq : host->core().view().held_seqs()) {
+      if (const auto held = host->core().view().look_at_held(seq))
         bytes_ += queue::stored_bytes_of(*held->entry.message);
     }
     has_ready |= host->counts().ready > 0;
@@ -87,7 +87,7 @@ void DiscardBound::evict_some() {
   std::set<std::pair<MonotonicMs, QueueId>> by_age;
   const auto list = [&by_age](QueueHost* host) {
     if (host != nullptr && host->counts().ready > 0)
-      by_age.emplace(host->core().oldest_published_at(), host->id());
+      by_age.emplace(host->core().view().oldest_published_at(), host->id());
   };
   for (const QueueId& id : queues_) list(queues_of(loop_).find(id));
   EffectsLease effects(loop_);

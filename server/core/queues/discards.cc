@@ -72,7 +72,7 @@ void discard_refused(Loop& loop, QueueHost& queue, const queue::MessageRef& mess
       .reason = DiscardReason::kOverflow,
       .because = "the queue was full, and the publisher does not use confirms"};
   discard(queue, kRefused);
-  if (queue.core().keeps(kRefused.reason))
+  if (queue.core().departures().keeps(kRefused.reason))
     queues_of(loop).keeper()->add(queue.identity().vhost, label_of(queue, kRefused), message);
 }
 
@@ -84,7 +84,7 @@ void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what) {
   tell_queue(loop, queue, [what](QueueHost& host) {
     // A stream still has the message.
     if (host.stream() != nullptr) return;
-    host.core().count_as_discarded(what.count);
+    host.core().departures().count_as_discarded(what.count);
     discard(host, what);
   });
 }

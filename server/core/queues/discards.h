@@ -14,7 +14,7 @@
 // LossRegister when statistics are collected, which is every five seconds or sooner.
 //
 // A queue's core counts what it drops itself. A front end that drops an unacked delivery settles it
-// with SettleMail::Kind::kUndeliverable or kUnwanted.
+// with SettleKind::kUndeliverable or kUnwanted.
 //
 // This file also decides which of those messages the DiscardKeeper gets.
 namespace leveret::server {

@@ -13,7 +13,8 @@ namespace leveret::server {
 namespace {
 
 bool holds_settlements(QueueHost* host) {
-  const queue::HeldDeaths* held = host == nullptr ? nullptr : host->core().held_deaths();
+  const queue::HeldDeaths::Waiting* held =
+      host == nullptr ? nullptr : host->core().held_deaths().waiting();
   return held != nullptr && held->room == queue::Room::kSoon && held->settled > 0;
 }
 
@@ -92,7 +93,7 @@ bool LoopBudget::is_memory_short() const {
 void LoopBudget::note_held(QueueHost& host) {
   loop_.assert_home();
   constexpr std::uint64_t kCrowdedBytes = std::uint64_t{128} * 1024;
-  const queue::HeldDeaths& held = *host.core().held_deaths();
+  const queue::HeldDeaths::Waiting& held = *host.core().held_deaths().waiting();
   if (held.room != queue::Room::kSoon) return;
   if (listed_.insert(host.id()).second) waiting_.push_back(host.id());
   if (held.last_seq != host.core().last_seq() && held.count > 1 && held.memory() > kCrowdedBytes)
@@ -144,7 +145,8 @@ bool LoopBudget::has_target_backlog(const QueueHost& target) {
 void LoopBudget::note_target_backlog(const QueueId& source, const QueueId& target) {
   loop_.assert_home();
   QueueHost* host = disk_budget_of(loop_).is_very_short() ? queues_of(loop_).find(source) : nullptr;
-  if (host != nullptr && host->core().set_awaits_target(true)) watch_target(source, target);
+  if (host != nullptr && host->core().held_deaths().set_awaits_target(true))
+    watch_target(source, target);
 }
 
 void LoopBudget::watch_target(const QueueId& source, const QueueId& target) {
@@ -157,7 +159,7 @@ void LoopBudget::watch_target(const QueueId& source, const QueueId& target) {
     QueueHost* host = queues_of(loop_).find(source);
     if (host == nullptr) return;
     if (has_backlog && disk_budget_of(loop_).is_very_short()) return watch_target(source, target);
-    host->core().set_awaits_target(false);
+    host->core().held_deaths().set_awaits_target(false);
     host->on_timer();
   };
   loop_.call_at(loop_.now() + kWatchMs, [target, question, answered](Loop& loop) {

@@ -12,7 +12,7 @@ namespace leveret::server {
 
 void PageReads::request(QueueHost& host, queue::PageNumber page) {
   loop_.assert_home();
-  const queue::Page* wanted = host.core().find_page(page);
+  const queue::Page* wanted = host.core().pages().find_page(page);
   if (wanted == nullptr || !wanted->stored) return;
   // A fast consumer must not take the memory that others have been waiting for.
   if (waiting_.empty()) {
@@ -41,7 +41,7 @@ bool PageReads::try_start(QueueHost& host, const queue::Page& page, MonotonicMs 
                           loop_.now() >= paging_of(loop_).awaited_read_at() + kOtherReadsMs;
   using enum Paging::Reserves;
   // Dead letters may have to wait until their target queue has been read, which needs memory too.
-  const Paging::Reserves reserves = host.core().reads_dead_letters() ? kHalf : kAll;
+  const Paging::Reserves reserves = host.core().held_deaths().reads_dead_letters() ? kHalf : kAll;
   const auto claim = paging_of(loop_).claim_read(
       page.memory_to_read(), is_flowing,
       !host.is_awaited() || (is_flowing && is_certain) ? reserves : kNone);
@@ -64,7 +64,7 @@ void PageReads::retry() {
   for (const Request& request : std::exchange(waiting_, {})) {
     QueueHost* host = queues_of(loop_).find(request.queue);
     if (host == nullptr) continue;
-    const queue::Page* page = host->core().find_page(request.page);
+    const queue::Page* page = host->core().pages().find_page(request.page);
     if (page == nullptr) {
       // The page is gone, but the queue still waits for an answer.
       EffectsLease effects(loop_);

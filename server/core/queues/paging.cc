@@ -185,7 +185,7 @@ void Paging::page_out_largest(std::uint64_t wanted) {
   std::vector<std::pair<std::uint64_t, QueueHost*>> largest;
   std::uint64_t backlogs = 0;
   queues_of(loop_).for_each([&](QueueHost& host) {
-    backlogs += host.core().backlog_bytes() >= kSmallPageBytes ? 1 : 0;
+    backlogs += host.core().storage().backlog_bytes() >= kSmallPageBytes ? 1 : 0;
     const std::uint64_t bytes = host.bytes_in_memory();
     if (bytes >= kKeptTimes * sizes.keep_bytes) largest.emplace_back(bytes, &host);
   });
@@ -217,7 +217,7 @@ std::uint64_t Paging::page_bytes_for(QueueHost& host, std::uint64_t least,
   constexpr std::uint64_t kPagesPerBacklog = 16;
   const std::uint64_t share = plan_.paging_budget / 4 / (1 + backlogs * loop_.loops().count());
   const std::uint64_t most =
-      std::max({share, host.core().backlog_bytes() / kPagesPerBacklog, kSmallPageBytes});
+      std::max({share, host.core().storage().backlog_bytes() / kPagesPerBacklog, kSmallPageBytes});
   return std::min(std::clamp(available, least, plan_.pages.page_bytes), most);
 }
 
@@ -225,7 +225,7 @@ bool Paging::note_unconsumed(QueueHost& host) {
   loop_.assert_home();
   if (host.bytes_in_memory() < plan_.unconsumed_backlog || host.stream() != nullptr) return false;
   // A queue with many levels keeps a little of each. Searching that again would be in vain.
-  if (host.bytes_in_memory() - plan_.unconsumed_backlog < host.core().unpageable_bytes())
+  if (host.bytes_in_memory() - plan_.unconsumed_backlog < host.core().storage().unpageable_bytes())
     return false;
   // The paging budget keeps this list short.
   if (std::find(unconsumed_.begin(), unconsumed_.end(), host.id()) == unconsumed_.end())

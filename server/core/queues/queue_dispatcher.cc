@@ -37,13 +37,6 @@ std::optional<protocol::AmqpError> read_selector(const QueueIdentity& queue,
   if (link.takes_trailers) add_trailer_header(message, link.terms.frame_max);
 }
 
-queue::ReturnKind return_kind_of(SettleMail::Kind kind) {
-  using Kind = SettleMail::Kind;
-  if (kind == Kind::kFail || kind == Kind::kRequeue) return queue::ReturnKind::kFailed;
-  return kind == Kind::kUnprocessed ? queue::ReturnKind::kUnprocessed
-                                    : queue::ReturnKind::kReturned;
-}
-
 }  // namespace
 
 QueueDispatcher::QueueDispatcher(Loop& loop, QueueHost& host)
@@ -59,7 +52,7 @@ std::optional<protocol::AmqpError> QueueDispatcher::check_consumer(
   std::shared_ptr<const queue::Selector> selector;
   if (auto error = read_selector(identity, consumer, &selector)) return error;
   const bool is_shared = has_consumers() || core_.settings().single_active_consumer;
-  if (core_.has_exclusive_consumer() || (consumer.terms.exclusive && is_shared))
+  if (core_.consumers().has_exclusive() || (consumer.terms.exclusive && is_shared))
     return identity.error(protocol::ReplyCode::kAccessRefused, "in exclusive use");
   return std::nullopt;
 }
@@ -113,55 +106,25 @@ void QueueDispatcher::deliver(queue::Effect& delivery) {
   send(delivery);
 }
 
-void QueueDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) {
+void QueueDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs) {
   loop_.assert_home();
   EffectsLease effects(loop_);
-  switch (kind) {
-    case SettleMail::Kind::kAck:
-      host_.statistics().count(Count::kAck, seqs.size());
-      for (MessageSeq seq : seqs) core_.ack(seq, effects.get());
-      break;
-    case SettleMail::Kind::kReject:
-      for (MessageSeq seq : seqs) core_.reject(seq, effects.get());
-      break;
-    case SettleMail::Kind::kUndeliverable:
-    case SettleMail::Kind::kUnwanted:
-      for (MessageSeq seq : seqs)
-        core_.give_up(seq, kind == SettleMail::Kind::kUnwanted, effects.get());
-      break;
-    case SettleMail::Kind::kNack:
-    case SettleMail::Kind::kRecover:
-    case SettleMail::Kind::kUnprocessed:
-    case SettleMail::Kind::kFail:
-    case SettleMail::Kind::kRequeue:
-      core_.requeue(seqs, return_kind_of(kind), loop_.now(), effects.get());
-      break;
-    case SettleMail::Kind::kRelease:
-      core_.release(seqs, effects.get());
-      break;
-    case SettleMail::Kind::kUndeliver:
-      for (MessageSeq seq : seqs) core_.undeliver(seq);
-      break;
-  }
+  if (kind == SettleKind::kAck) host_.statistics().count(Count::kAck, seqs.size());
+  core_.settle(kind, seqs, loop_.now(), effects.get());
   host_.execute(*effects);
   review_memory_pauses();
   if (core_.counts().ready == 0) return;
   // As in RabbitMQ, returned credit is used before the client's next method is handled. A cancel
   // that follows an ack therefore does not prevent the next delivery.
-  if (kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject)
-    host_.pump_core(seqs.size());
+  if (rule_of(kind).is_answer && rule_of(kind).removes()) host_.pump_core(seqs.size());
   queues_of(loop_).mark_dirty(host_);
 }
 
-void QueueDispatcher::settle_amended(SettleMail::Kind kind, std::span<const MessageSeq> seqs,
+void QueueDispatcher::settle_amended(SettleKind kind, std::span<const MessageSeq> seqs,
                                      const queue::Amendment& amendment) {
   loop_.assert_home();
   EffectsLease effects(loop_);
-  if (kind == SettleMail::Kind::kReject) {
-    for (MessageSeq seq : seqs) core_.reject(seq, effects.get(), &amendment);
-  } else {
-    core_.requeue(seqs, return_kind_of(kind), loop_.now(), effects.get(), &amendment);
-  }
+  core_.settle(kind, seqs, loop_.now(), effects.get(), &amendment);
   host_.execute(*effects);
   review_memory_pauses();
   queues_of(loop_).mark_dirty(host_);

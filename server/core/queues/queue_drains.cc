@@ -22,14 +22,14 @@ bool QueueDrains::start(QueueHost& host, DiscardReason reason, const std::string
   // A fast publisher must not hold up a deletion for ever.
   constexpr int kExtraRounds = 2;
   if (!can_keep(host)) return false;
-  Drain drain{host.id(), {reason, MessageSeq(host.core().last_seq())}, user, std::move(then)};
+  Drain drain{host.id(), host.core().begin_purge(reason), user, std::move(then)};
   host.count_drain(1);
   // The newer messages would evict these at once.
   skip_pages(host, &drain.purge, keeper_.max_bytes());
   if (reason == DiscardReason::kQueueDeleted) {
     drain.rounds_left = kExtraRounds;
     EffectsLease effects(loop_);
-    host.core().drop_unsettled(effects.get());
+    drain.purge.drop_unsettled(effects.get());
     execute_for(user, host, *effects);
   }
   if (const auto running = std::ranges::find(drains_, host.id(), &Drain::queue);
@@ -48,13 +48,13 @@ void QueueDrains::take_rest(QueueHost& host, const std::string& user) {
   loop_.assert_home();
   constexpr MonotonicMs kRememberedMs = 30'000;
   if (!can_keep(host)) return keeper_.count_not_kept(host.counts().ready);
-  queue::Purge rest{DiscardReason::kQueueDeleted, MessageSeq(host.core().last_seq())};
+  queue::Purge rest = host.core().begin_purge(DiscardReason::kQueueDeleted);
   skip_pages(host, &rest, 0);
   EffectsLease effects(loop_);
-  host.core().drop_unsettled(effects.get());
-  host.core().purge_some(&rest, UINT64_MAX, effects.get());
+  rest.drop_unsettled(effects.get());
+  rest.drop_some(UINT64_MAX, effects.get());
   execute_for(user, host, *effects);
-  DiscardLabel label = label_of(host, {rest.reason});
+  DiscardLabel label = label_of(host, {rest.reason()});
   label.user = user;
   removed_[host.id()] = {host.identity().vhost, std::move(label)};
   loop_.call_at(loop_.now() + kRememberedMs, [this, id = host.id()](Loop&) { removed_.erase(id); });
@@ -74,11 +74,11 @@ void QueueDrains::execute_for(const std::string& user, QueueHost& host, queue::E
 }
 
 void QueueDrains::skip_pages(QueueHost& host, queue::Purge* purge, std::uint64_t spared_bytes) {
-  const std::uint64_t before = purge->count;
+  const std::uint64_t before = purge->count();
   EffectsLease effects(loop_);
-  host.core().purge_pages(purge, spared_bytes, effects.get());
+  purge->drop_pages(spared_bytes, effects.get());
   host.execute(*effects);
-  keeper_.count_not_kept(purge->count - before);
+  keeper_.count_not_kept(purge->count() - before);
 }
 
 void QueueDrains::proceed() {
@@ -111,24 +111,24 @@ bool QueueDrains::is_due() const {
 }
 
 bool QueueDrains::advance(Drain& drain, QueueHost& host) {
-  using enum queue::PurgeState;
+  using enum queue::Purge::State;
   constexpr std::uint64_t kDrainStepBytes = std::uint64_t{512} * 1024;
   EffectsLease effects(loop_);
-  const auto state = host.core().purge_some(&drain.purge, kDrainStepBytes, effects.get());
+  const auto state = drain.purge.drop_some(kDrainStepBytes, effects.get());
   execute_for(drain.user, host, *effects);
   if (state == kFinished) {
     if (drain.rounds_left-- == 0 || host.counts().ready == 0) return true;
-    drain.purge.last = MessageSeq(host.core().last_seq());
+    drain.purge.extend();
   }
   has_work_ |= state != kAwaitsPage;
   return false;
 }
 
 void QueueDrains::finish(const Drain& drain, QueueHost* host) {
-  const auto answer = [then = drain.then, count = drain.purge.count] { then(count); };
+  const auto answer = [then = drain.then, count = drain.purge.count()] { then(count); };
   if (host != nullptr) host->count_drain(-1);
   // A deletion may be what frees a full disk.
-  if (host == nullptr || (drain.purge.reason != DiscardReason::kPurged && store_is_full(loop_)))
+  if (host == nullptr || (drain.purge.reason() != DiscardReason::kPurged && store_is_full(loop_)))
     return answer();
   queues_of(loop_).dead_letters().when_gone(host->store_key(), answer);
 }

@@ -50,7 +50,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
   } else {
     dispatcher_ = std::make_unique<QueueDispatcher>(loop_, *this);
     if (auto rule = mqtt::make_qos0_rule(loop_, identity_))
-      core_.set_expendable_rule(std::move(rule));
+      core_.limits().set_expendable_rule(std::move(rule));
   }
   review_keeping(settings);
   if (restored) restore(std::move(*restored));
@@ -89,19 +89,19 @@ QueueState QueueHost::report(bool with_details) {
   if (is_key_queue(identity_.name)) return state;
   report_discards();
   QueueTotals& totals = queues_of(loop_).totals()[static_cast<std::size_t>(settings().type)];
-  const queue::Deaths deaths = core_.take_deaths();
+  const queue::Deaths deaths = core_.departures().take_deaths();
   if (!settings().holds_discards) statistics_.count_drops(deaths);
   QueueTotals added{{}, deaths};
   statistics_.report(&state, &added.counts);
   // A message that waits for room is counted when it enters its target.
   if (!is_waiting_queue(identity_.name) && !settings().holds_discards) totals += added;
-  state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.bytes_in_memory() +
+  state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.storage().bytes_in_memory() +
                  state.depth.unacked_bytes;
   state.selection = core_.selection_counts();
   // Totals need the segments of a stream, and the report of a queue with groups logs warnings.
   if (!with_details && !stream_ && !state.selection) return state;
-  state.balance = core_.balance();
-  if (core_.keeps(DiscardReason::kPurged))
+  state.balance = core_.departures().balance();
+  if (core_.departures().keeps(DiscardReason::kPurged))
     state.keeps_purged = queues_of(loop_).keeper()->drains().can_keep(*this);
   state.could_deliver = core_.consumers().any_ready();
   state.history = statistics_.history();
@@ -113,7 +113,7 @@ void QueueHost::report_discards() {
   loop_.assert_home();
   // A kept message was counted when it was first discarded.
   if (is_key_queue(identity_.name) || settings().holds_discards) return;
-  for (Discard what : core_.take_discards()) {
+  for (Discard what : core_.departures().take_discards()) {
     const bool is_deletion = what.reason == DiscardReason::kQueueDeleted;
     // prepare_delete() counts the messages of a stream, of which the core has only the newest.
     if (is_deletion && stream_) continue;
@@ -293,12 +293,12 @@ std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
       loop_.now() - statistics_.delivered_at() < kInUseMs;
   if (in_use) sizes.keep_bytes = std::max<std::uint64_t>(sizes.keep_bytes, 1);
   EffectsLease effects(loop_);
-  const std::uint64_t taken = core_.page_out(bytes, sizes, effects.get());
+  const std::uint64_t taken = core_.storage().page_out(bytes, sizes, effects.get());
   execute(*effects);
   return taken;
 }
 
-void QueueHost::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) {
+void QueueHost::settle(SettleKind kind, std::span<const MessageSeq> seqs) {
   loop_.assert_home();
   if (stream_) return dispatcher_->settle(kind, seqs);
   queue_dispatcher().settle(kind, seqs);
@@ -325,7 +325,7 @@ void QueueHost::purge(const std::function<void(std::uint64_t)>& answer, const st
       });
     });
   };
-  if (keep && core_.keeps(DiscardReason::kPurged)) {
+  if (keep && core_.departures().keeps(DiscardReason::kPurged)) {
     DiscardKeeper& keeper = *queues_of(loop_).keeper();
     if (keeper.drains().start(*this, DiscardReason::kPurged, user, answer_when_durable)) return;
     keeper.count_not_kept(counts().ready);
@@ -340,8 +340,8 @@ void QueueHost::purge(const std::function<void(std::uint64_t)>& answer, const st
 
 void QueueHost::review_keeping(const config::QueueSettings& settings) {
   loop_.assert_home();
-  core_.set_kept_reasons(is_keeping(loop_) ? kept_reasons(identity_, settings)
-                                           : config::DiscardReasons());
+  core_.departures().set_kept_reasons(is_keeping(loop_) ? kept_reasons(identity_, settings)
+                                                        : config::DiscardReasons());
 }
 
 void QueueHost::count_drain(int change) {
@@ -360,7 +360,7 @@ void QueueHost::touch() {
 std::optional<queue::Effect> QueueHost::dead_letter_moved(MessageSeq seq) {
   loop_.assert_home();
   EffectsLease effects(loop_);
-  auto settle = core_.dead_letter_moved(seq, loop_.now(), effects.get());
+  auto settle = core_.departures().dead_letter_moved(seq, loop_.now(), effects.get());
   execute(*effects);
   if (settle && settle->appended) statistics_.count_persistent(-1);
   QueueWatcher* watcher = queues_of(loop_).watcher();
@@ -372,7 +372,7 @@ void QueueHost::dead_letter_failed(MessageSeq seq, bool is_cycle) {
   loop_.assert_home();
   has_cycle_ = is_cycle;
   EffectsLease effects(loop_);
-  core_.dead_letter_failed(seq, loop_.now(), effects.get());
+  core_.departures().dead_letter_failed(seq, loop_.now(), effects.get());
   execute(*effects);
 }
 
@@ -380,7 +380,7 @@ void QueueHost::postpone_dead_letter(const queue::Effect& dead, std::uint64_t ro
   loop_.assert_home();
   if (dead.appended && !dead.kept) statistics_.count_persistent(1);
   EffectsLease effects(loop_);
-  core_.postpone_dead_letter(dead, routes, loop_.now(), effects.get());
+  core_.departures().postpone_dead_letter(dead, routes, loop_.now(), effects.get());
   execute(*effects);
 }
 
@@ -402,7 +402,7 @@ void QueueHost::apply_settings(const config::QueueSettings& settings) {
 void QueueHost::on_timer() {
   loop_.assert_home();
   if (queues_of(loop_).is_frozen()) return;
-  if (core_.held_deaths() != nullptr) queues_of(loop_).mark_dirty(*this);
+  if (core_.held_deaths().waiting() != nullptr) queues_of(loop_).mark_dirty(*this);
   EffectsLease effects(loop_);
   core_.on_timer(loop_.now(), effects.get());
   execute(*effects);
@@ -483,7 +483,7 @@ void QueueHost::schedule_timer() {
   const std::optional<MonotonicMs> deadline = core_.next_deadline();
   if (!deadline) return;
   timer_.run_by(*deadline);
-  if (core_.held_deaths() != nullptr) queues_of(loop_).budget().note_held(*this);
+  if (core_.held_deaths().waiting() != nullptr) queues_of(loop_).budget().note_held(*this);
 }
 
 std::optional<protocol::AmqpError> QueueHost::refuse_delete(bool if_unused, bool if_empty) const {
@@ -507,7 +507,7 @@ QueueHost::DeleteResult QueueHost::prepare_delete(bool if_unused, bool if_empty,
     stream_->log().destroy();
     discard(*this, {.reason = DiscardReason::kQueueDeleted, .count = ready, .intended = true});
   }
-  if (core_.keeps(DiscardReason::kQueueDeleted))
+  if (core_.departures().keeps(DiscardReason::kQueueDeleted))
     queues_of(loop_).keeper()->drains().take_rest(*this, user);
   core_.clear_for_deletion(effects.get());
   execute(*effects);

@@ -84,7 +84,9 @@ class QueueHost final : public queue::store::StoredQueue {
   bool relay(const protocol::WholePublish& publish);
   // Whether the next message would go to a no-ack consumer at once, and so not be stored.
   bool may_relay() const { return core_.relay_target() != nullptr; }
-  bool would_refuse(const queue::Message& message) const { return core_.would_refuse(message); }
+  bool would_refuse(const queue::Message& message) const {
+    return core_.limits().would_refuse(message);
+  }
   // Whether a new message could be a duplicate of one whose record another loop has yet to write.
   bool has_unwritten_original() const { return settings().deduplicates && core_.has_unwritten(); }
   // Whether the queue has consumers, and ready messages that they will take.
@@ -124,8 +126,8 @@ class QueueHost final : public queue::store::StoredQueue {
     if (!gets_.empty()) gets_.serve();
     return dispatcher_->pump(budget);
   }
-  void settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs);
-  void settle_amended(SettleMail::Kind kind, std::span<const MessageSeq> seqs,
+  void settle(SettleKind kind, std::span<const MessageSeq> seqs);
+  void settle_amended(SettleKind kind, std::span<const MessageSeq> seqs,
                       const queue::Amendment& amendment) {
     dispatcher_->settle_amended(kind, seqs, amendment);
   }
@@ -183,8 +185,8 @@ class QueueHost final : public queue::store::StoredQueue {
   queue::MessageQueue& core() override { return core_; }
   void store_answered(queue::Effects& effects) override;
   void written(MessageSeq seq) override;
-  std::uint64_t bytes_in_memory() const { return core_.bytes_in_memory(); }
-  std::uint64_t backlog_bytes() const { return core_.backlog_bytes(); }
+  std::uint64_t bytes_in_memory() const { return core_.storage().bytes_in_memory(); }
+  std::uint64_t backlog_bytes() const { return core_.storage().backlog_bytes(); }
   // Whether somebody would take a message now, if it were in memory.
   bool is_awaited() const;
   // It is awaited only by consumers for which ConsumerLink::is_congested() holds.

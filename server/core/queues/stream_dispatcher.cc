@@ -124,18 +124,15 @@ void StreamDispatcher::cancel_for_costly_rule(const ConsumerLink& link) {
   cancel(link.id);
 }
 
-void StreamDispatcher::settle(SettleMail::Kind kind, std::span<const MessageSeq> seqs) {
+void StreamDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs) {
   loop_.assert_home();
-  const bool done = kind == SettleMail::Kind::kAck || kind == SettleMail::Kind::kReject ||
-                    kind == SettleMail::Kind::kUndeliverable || kind == SettleMail::Kind::kUnwanted;
-  const bool is_nack = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail ||
-                       kind == SettleMail::Kind::kUnprocessed;
-  if (kind == SettleMail::Kind::kAck) host_.statistics().count(Count::kAck, seqs.size());
+  const queue::SettleRule& rule = rule_of(kind);
+  if (kind == SettleKind::kAck) host_.statistics().count(Count::kAck, seqs.size());
   queue::stream::Readers& readers = stream_.readers();
   for (const MessageSeq seq : seqs) {
     // As in RabbitMQ 4, a nack only returns credit. But a stored position must not move past a
     // message that the client has given back.
-    readers.settle(seq, done || (is_nack && !readers.resumes(seq)));
+    readers.settle(seq, rule.removes() || (rule.is_answer && !readers.resumes(seq)));
   }
 }
 

@@ -14,7 +14,7 @@ namespace {
 
 queue::TransientCounts count_for_handover(QueueHost& host) {
   if (host.identity().store_id == 0 || host.stream() != nullptr) return {};
-  return host.core().count_transient();
+  return host.core().storage().count_transient();
 }
 
 queue::Effect handover_append(const queue::Entry& entry) {
@@ -51,7 +51,7 @@ void store_transient_messages(Loop& home, QueueHost& host, std::uint64_t limit_b
     return appended.bytes - written.bytes < kWriteBytes || write();
   };
   // The last acks are written first, in case the disk has no space for the messages.
-  if (write()) host.core().visit_transient(*store_of(home).page_reader(), append);
+  if (write()) host.core().storage().visit_transient(*store_of(home).page_reader(), append);
   write();
   if (written.messages == all.messages) return;
   discard(host,

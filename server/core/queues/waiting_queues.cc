@@ -10,7 +10,8 @@ namespace {
 // Tells the target how many messages wait for it. Returns false if there are none.
 bool announce_waiting(const QueueHost* waiting, QueueHost& target) {
   const queue::QueueCounts counts = waiting == nullptr ? queue::QueueCounts() : waiting->counts();
-  target.core().set_waiting(counts.ready + counts.dead, counts.ready_bytes, counts.awaits_disk);
+  target.core().limits().set_waiting(counts.ready + counts.dead, counts.ready_bytes,
+                                     counts.awaits_disk);
   return counts.ready + counts.dead > 0;
 }
 
@@ -111,7 +112,9 @@ void WaitingQueues::admit_batch(Line& line, QueueHost& waiting, QueueHost& targe
 
 std::uint64_t WaitingQueues::admit_first(Line& line, QueueHost& waiting, QueueHost& target) {
   queue::MessageQueue& core = waiting.core();
-  if (!target.core().admits_waiting(line.first_bytes) || core.held_deaths() != nullptr) return 0;
+  if (!target.core().limits().admits_waiting(line.first_bytes) ||
+      core.held_deaths().waiting() != nullptr)
+    return 0;
   // This keeps the first page in memory for a while.
   waiting.statistics().set_delivered_at(loop_.now());
   EffectsLease effects(loop_);
@@ -119,7 +122,7 @@ std::uint64_t WaitingQueues::admit_first(Line& line, QueueHost& waiting, QueueHo
       core.ready_to_get(loop_.now(), effects.get()) ? core.front() : nullptr;
   line.first_bytes = first == nullptr ? 0 : first->message->body_size();
   std::uint64_t moved = 0;
-  if (first != nullptr && target.core().admits_waiting(line.first_bytes)) {
+  if (first != nullptr && target.core().limits().admits_waiting(line.first_bytes)) {
     line.first_bytes = 0;
     if (const auto got = core.get(/*no_ack=*/false, loop_.now(), effects.get())) {
       moved = queue::memory_of(*got->message);

@@ -94,7 +94,7 @@ void ControlQueueReader::end_step() {
     stored |= deliveries_.front().stored;
     deliveries_.pop_front();
   }
-  queue_.settle(SettleMail::Kind::kAck, seqs);
+  queue_.settle(SettleKind::kAck, seqs);
   if (!stored) return begin_step();
   store_of(loop_).when_durable(weak_callback(&ControlQueueReader::begin_step));
 }

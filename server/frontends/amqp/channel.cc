@@ -139,7 +139,7 @@ std::size_t Channel::unacked_gets() {
   return std::max(consumers_.unacked().size(), consumer_unacked_) - consumer_unacked_;
 }
 
-bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
+bool Channel::settle(SettleKind kind, std::uint64_t tag, bool multiple) {
   session_.loop().assert_home();
   std::vector<UnackedDeliveries::Entry>& entries = settle_scratch_;
   entries.clear();
@@ -163,12 +163,12 @@ bool Channel::settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple) {
   // First the consumers that waited for the global prefetch, in their turn; then the queue whose
   // message this was. But what goes back to its queue is the next that a consumer of it gets, and a
   // queue of another loop looks at its consumer's own room first.
-  const bool queue_first = kind == SettleMail::Kind::kNack || kind == SettleMail::Kind::kFail ||
-                           (!entries.empty() && entries.front().queue.loop != loop.index());
+  const bool queue_first =
+      !rule_of(kind).removes() || (!entries.empty() && entries.front().queue.loop != loop.index());
   if (!queue_first) update_global_pause();
   consumers_.settle(kind, entries);
   if (queue_first) update_global_pause();
-  if (kind != SettleMail::Kind::kAck) session_.fence_rejections([] {});
+  if (kind != SettleKind::kAck) session_.fence_rejections([] {});
   return true;
 }
 
@@ -183,7 +183,7 @@ void Channel::recover() {
   std::vector<UnackedDeliveries::Entry> entries;
   consumers_.unacked().take_all(&entries);
   note_settled(entries);
-  consumers_.settle(SettleMail::Kind::kRecover, entries);
+  consumers_.settle(SettleKind::kRecover, entries);
   update_global_pause();
 }
 

@@ -93,7 +93,7 @@ class Channel {
   std::string new_consumer_tag();
 
   // Settlements by the client; false: 406 was sent.
-  bool settle(SettleMail::Kind kind, std::uint64_t tag, bool multiple);
+  bool settle(SettleKind kind, std::uint64_t tag, bool multiple);
   // Nothing of this channel is known to another loop, or on its way.
   bool is_quiet() const {
     return consumers_.is_quiet() && publisher_.is_quiet() && reply_tag_.empty() && !offering_room_;

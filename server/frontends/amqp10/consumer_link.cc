@@ -199,8 +199,7 @@ void ConsumerLink::deliver(const queue::MessageRef& message, const ClientConsume
   if (!pieces) return decline(entry);
   ClientConsumers& consumers = session().consumers();
   const std::uint64_t tag = consumers.record(entry, sends_settled_, attempts.redelivered);
-  if (sends_settled_ && !no_ack_)
-    consumers.settle_unsent(SettleMail::Kind::kAck, queue_, entry.seq);
+  if (sends_settled_ && !no_ack_) consumers.settle_unsent(SettleKind::kAck, queue_, entry.seq);
   // RabbitMQ's Go client drops a reply that arrives before the confirm of its request.
   const bool is_held =
       is_stored && !sends_settled_ && protocol::has_reply_to(message->properties());
@@ -235,7 +234,7 @@ void ConsumerLink::on_unsent(std::uint64_t tag, bool settled) {
 
 void ConsumerLink::return_declined() {
   ClientConsumers::Entries entries = std::exchange(declined_, {});
-  session().consumers().settle(SettleMail::Kind::kUndeliver, entries);
+  session().consumers().settle(SettleKind::kNeverSent, entries);
 }
 
 // Detaching.
@@ -261,8 +260,8 @@ void ConsumerLink::release(Ending ending, const std::function<void()>& done) {
     ClientConsumers& consumers = session().consumers();
     if (const ClientConsumer* own = consumer()) consumers.cancel_now(*own);
     return_declined();
-    if (suspect() != 0) consumers.settle_oldest({key_}, SettleMail::Kind::kNack, &loops);
-    consumers.requeue(key_, SettleMail::Kind::kUnprocessed);
+    if (suspect() != 0) consumers.settle_oldest({key_}, SettleKind::kRequeue, &loops);
+    consumers.requeue(key_, SettleKind::kRequeueUnprocessed);
     loops.insert(queue_.loop);
     if (outcomes_are_stalled(connection().loop())) loops.clear();
   }

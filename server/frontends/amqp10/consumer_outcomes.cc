@@ -23,16 +23,16 @@ using OutcomeKind = wire::DeliveryState::Kind;
 
 constexpr std::string_view kRetryTimeAnnotation = "x-opt-delivery-time";
 
-SettleMail::Kind settlement_of(const Session& session, const wire::DeliveryState& outcome) {
-  using Kind = SettleMail::Kind;
+SettleKind settlement_of(const Session& session, const wire::DeliveryState& outcome) {
+  using Kind = SettleKind;
   if (outcome.kind == OutcomeKind::kAccepted) return Kind::kAck;
   if (outcome.kind == OutcomeKind::kRejected || outcome.undeliverable_here) return Kind::kReject;
-  if (outcome.delivery_failed) return Kind::kFail;
+  if (outcome.delivery_failed) return Kind::kRequeueFailed;
   // RabbitMQ's clients requeue without delivery-failed, and rely on the delivery limit. Qpid JMS
   // does so only for prefetched messages.
   const bool is_attempt = !session.connection().agreement().is_qpid_jms &&
                           !outcome.message_annotations.find(kRetryTimeAnnotation);
-  return is_attempt ? Kind::kNack : Kind::kUnprocessed;
+  return is_attempt ? Kind::kRequeue : Kind::kRequeueUnprocessed;
 }
 
 // Clients send stack traces, and a consumer of the dead letter may have frames of only 4 KiB.
@@ -99,7 +99,7 @@ MaybeError read_modification(const Connection& connection, const wire::Value& an
 void settle_with_outcome(Session& session, const wire::DeliveryState& outcome,
                          ClientConsumers::Entries& entries, Transactions::Id transaction) {
   ClientConsumers& consumers = session.consumers();
-  const SettleMail::Kind kind = settlement_of(session, outcome);
+  const SettleKind kind = settlement_of(session, outcome);
   if (!outcome.error && outcome.message_annotations.entries().empty())
     return transaction == 0 ? consumers.settle(kind, entries)
                             : consumers.defer({kind, entries, nullptr, transaction});

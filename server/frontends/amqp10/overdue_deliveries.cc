@@ -29,8 +29,8 @@ void OverdueDeliveries::requeue(const OverdueDelivery& oldest) {
   }
   const bool is_new = pause(oldest, tags.back());
   // Only the oldest counts as failed. The others were probably just prefetched.
-  consumers.settle(is_new ? SettleMail::Kind::kFail : SettleMail::Kind::kUnprocessed, first);
-  consumers.settle(SettleMail::Kind::kUnprocessed, others);
+  consumers.settle(is_new ? SettleKind::kRequeueFailed : SettleKind::kRequeueUnprocessed, first);
+  consumers.settle(SettleKind::kRequeueUnprocessed, others);
 }
 
 bool OverdueDeliveries::pause(const OverdueDelivery& oldest, std::uint64_t last_tag) {

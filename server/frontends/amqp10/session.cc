@@ -310,7 +310,7 @@ void Session::return_messages(Connection::LoopSet* loops, bool is_orderly) {
     for (const auto& [handle, link] : links_) {
       if (!link->is_incoming()) suspects.insert(static_cast<const OutgoingLink&>(*link).suspect());
     }
-    consumers_.settle_oldest(suspects, SettleMail::Kind::kRequeue, loops);
+    consumers_.settle_oldest(suspects, SettleKind::kChannelClosed, loops);
   }
   consumers_.return_all(loops, /*blameless=*/is_orderly);
   connection_.note_channel(ChannelId(channel_), /*opened=*/false);

@@ -162,7 +162,7 @@ void Transactions::return_deliveries(Id id, Session& session) {
   for (const ClientConsumers::Entry& entry : returned) {
     if (entry.queue.loop != connection_.loop().index()) connection_.note_returned(entry.queue.loop);
   }
-  consumers.settle(is_blameless ? SettleMail::Kind::kRelease : SettleMail::Kind::kFail, returned);
+  consumers.settle(is_blameless ? SettleKind::kInterrupted : SettleKind::kRequeueFailed, returned);
 }
 
 void Transactions::roll_back_all_of(const Link& coordinator) {

@@ -114,13 +114,13 @@ MessageSeq Ledger::shrink(MessageSeq marker, std::uint16_t packet_id, bool must_
   return small;
 }
 
-void Ledger::settle(SettleMail::Kind kind, const std::vector<MessageSeq>& markers) const {
+void Ledger::settle(SettleKind kind, const std::vector<MessageSeq>& markers) const {
   if (stored()) stored().settle(kind, markers);
 }
 
 void Ledger::remove(MessageSeq marker) {
   if (marker == MessageSeq()) return;
-  if (held_.erase(marker) > 0) return settle(SettleMail::Kind::kAck, {marker});
+  if (held_.erase(marker) > 0) return settle(SettleKind::kAck, {marker});
   removed_early_.insert(marker);
 }
 
@@ -139,7 +139,7 @@ void Ledger::flush() {
 
 void Ledger::release() {
   if (stored()) stored().cancel(consumer_);
-  settle(SettleMail::Kind::kRelease, {held_.begin(), held_.end()});
+  settle(SettleKind::kInterrupted, {held_.begin(), held_.end()});
   held_.clear();
 }
 

@@ -79,7 +79,7 @@ class Ledger final : private Receiver {
   SessionQueue stored() const { return {connection_.loop(), id_}; }
   // Returns 0 if the queue does not take it.
   MessageSeq add(const queue::MessageRef& marker);
-  void settle(SettleMail::Kind kind, const std::vector<MessageSeq>& markers) const;
+  void settle(SettleKind kind, const std::vector<MessageSeq>& markers) const;
 
   SocketConnection& connection_;
   const QueueId id_;

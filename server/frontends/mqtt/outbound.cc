@@ -67,7 +67,7 @@ bool Outbound::has_quota() const {
 bool Outbound::admit(Delivery& delivery, bool may_publish) {
   const bool is_shared = delivery.group != 0;
   if (is_shared && connection_.channel().find(delivery.group) == nullptr) {
-    connection_.channel().settle_unsent(SettleMail::Kind::kUndeliver, delivery.queue, delivery.seq);
+    connection_.channel().settle_unsent(SettleKind::kNeverSent, delivery.queue, delivery.seq);
     return delivery.is_settled = true;
   }
   Match match = Match::kUnwanted;
@@ -230,7 +230,7 @@ void Outbound::drop(const Delivery& delivery, Match match) {
   const bool dead_letters = session && session.settings().dead_letter_exchange;
   const bool is_unwanted = match == Match::kUnwanted || (is_unsubscribed && !dead_letters);
   connection_.channel().settle_unsent(
-      is_unwanted ? SettleMail::Kind::kUnwanted : SettleMail::Kind::kUndeliverable, delivery.queue,
+      is_unwanted ? SettleKind::kUnwanted : SettleKind::kUndeliverable, delivery.queue,
       delivery.seq);
 }
 
@@ -238,7 +238,7 @@ void Outbound::settle_finished() {
   if (finished_.empty()) return;
   // The queue may deliver more during the call.
   ClientConsumers::Entries entries = std::exchange(finished_, {});
-  settle_deliveries(connection_.loop(), SettleMail::Kind::kAck, entries);
+  settle_deliveries(connection_.loop(), SettleKind::kAck, entries);
 }
 
 void Outbound::flush(bool is_output_full) {
@@ -294,7 +294,7 @@ void Outbound::release(Connection::LoopSet* loops) {
       unsent.push_back({0, delivery.queue, delivery.seq});
     }
   }
-  connection_.channel().settle(SettleMail::Kind::kUndeliver, unsent);
+  connection_.channel().settle(SettleKind::kNeverSent, unsent);
   // Losing a connection is normal for a device, so no delivery limit counts it.
   connection_.channel().return_all(loops, /*blameless=*/true);
 }

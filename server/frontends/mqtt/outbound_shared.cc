@@ -23,7 +23,7 @@ void Outbound::take_shared(const DeliverMail& mail) {
 void Outbound::move_to_session(const Delivery& delivery) {
   const SessionQueue session = connection_.subscriptions().session_queue();
   if (!session)
-    return connection_.channel().settle_unsent(SettleMail::Kind::kUndeliver, delivery.queue,
+    return connection_.channel().settle_unsent(SettleKind::kNeverSent, delivery.queue,
                                                delivery.seq);
   const std::uint32_t id =
       delivery.subscription_ids.empty() ? 0 : delivery.subscription_ids.front();

@@ -24,7 +24,7 @@ void Deliveries::deliver(Subscription& subscription, const queue::MessageRef& me
   const bool no_ack = subscription.terms.no_ack;
   if (subscription.filter && !channel.selects(*subscription.filter, *message)) {
     if (no_ack) return channel.discard_unsent(subscription.queue, {.intended = true});
-    return channel.settle_unsent(SettleMail::Kind::kUnwanted, subscription.queue, seq);
+    return channel.settle_unsent(SettleKind::kUnwanted, subscription.queue, seq);
   }
   const std::uint64_t tag = channel.record(
       {0, subscription.queue, seq, subscription.key, store_key}, no_ack, redelivered);
@@ -71,10 +71,10 @@ Handled Deliveries::on_settlement(const wire::Frame& frame) {
     bool requeues = session_.settings().stomp.nack_requeues;
     // An unclear value must not drop the message.
     if (frame.read_flag("requeue", &requeues).has_value()) requeues = true;
-    settlement.kind = requeues ? SettleMail::Kind::kNack : SettleMail::Kind::kReject;
+    settlement.kind = requeues ? SettleKind::kRequeue : SettleKind::kReject;
   }
   // After UNSUBSCRIBE the message is back in its queue. A commit that would remove it must fail.
-  if (transaction != nullptr && settlement.kind != SettleMail::Kind::kNack)
+  if (transaction != nullptr && settlement.kind != SettleKind::kRequeue)
     return session_.transactions().add(*transaction, settlement);
   // An asynchronous handler may finish after UNSUBSCRIBE. Many clients disconnect at any ERROR, so
   // only one that waits for a receipt gets it.
@@ -85,7 +85,7 @@ Handled Deliveries::on_settlement(const wire::Frame& frame) {
   if (const auto unknown = take(settlement.delivery, &settling_)) return session_.refuse(*unknown);
   session_.note_settlement(session_.channel().unacked().size());
   session_.channel().settle(settlement.kind, settling_);
-  if (settlement.kind == SettleMail::Kind::kAck) return session_.complete();
+  if (settlement.kind == SettleKind::kAck) return session_.complete();
   complete_after(settling_.front().queue);
   return Handled::kDone;
 }

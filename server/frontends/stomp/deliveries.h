@@ -13,7 +13,7 @@ struct Subscription;
 
 // What an ACK or NACK frame asks for.
 struct Settlement {
-  SettleMail::Kind kind = SettleMail::Kind::kAck;
+  SettleKind kind = SettleKind::kAck;
   wire::DeliveryId delivery;
 };
 

@@ -152,7 +152,7 @@ Handled Transactions::on_abort(const wire::Frame& frame) {
   if (const auto error = require(frame, &transaction)) return session_.skip(*error);
   ClientConsumers::Entries detached;
   take_detached(*transaction, &detached);
-  session_.channel().settle(SettleMail::Kind::kRequeue, detached);
+  session_.channel().settle(SettleKind::kChannelClosed, detached);
   erase(frame);
   return session_.complete();
 }

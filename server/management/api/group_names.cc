@@ -25,13 +25,17 @@ void read_groups(Call& call, const QueueRow& row,
 std::string describe_blocked_group(Call& call, const QueueRow& row) {
   if (row.state.depth.ready == 0) return "";
   std::optional<queue::BlockedGroup> group;
-  read_groups(call, row, [&](queue::MessageQueue& core) { group = core.most_blocked_group(); });
+  read_groups(call, row, [&](queue::MessageQueue& core) {
+    if (core.selection() != nullptr) group = core.selection()->most_blocked_group();
+  });
   return group ? " " + describe_group(*group) : "";
 }
 
 std::optional<std::string> group_of_unacked(Call& call, const QueueRow& row, MessageSeq seq) {
   std::optional<std::string> name;
-  read_groups(call, row, [&](queue::MessageQueue& core) { name = core.group_of_unacked(seq); });
+  read_groups(call, row, [&](queue::MessageQueue& core) {
+    if (core.selection() != nullptr) name = core.selection()->group_of_unacked(seq);
+  });
   return name;
 }
 

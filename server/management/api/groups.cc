@@ -110,9 +110,9 @@ class GroupCensus {
   std::vector<queue::Entry> read_unacked(std::vector<MessageSeq>* seqs) const {
     const std::size_t begin = seqs->size() - std::min(seqs->size(), kUnackedBatch);
     std::vector<queue::Entry> entries;
-    read_queue([&](const queue::MessageQueue& core) {
+    read_queue([&](queue::MessageQueue& core) {
       for (std::size_t i = begin; i < seqs->size(); ++i) {
-        const auto held = core.look_at_held((*seqs)[i]);
+        const auto held = core.view().look_at_held((*seqs)[i]);
         if (held && !held->is_dead) entries.push_back(held->entry);
       }
     });
@@ -126,7 +126,7 @@ class GroupCensus {
          oldest_unacked_messages(call_.node, connections_, row_.listed.id, kDeliveriesWithHolder))
       deliveries.emplace(it.seq.value, it);
     std::vector<MessageSeq> seqs;
-    read_queue([&](const queue::MessageQueue& core) { seqs = core.held_seqs(); });
+    read_queue([&](queue::MessageQueue& core) { seqs = core.view().held_seqs(); });
     while (!seqs.empty() && has_time()) {
       for (const queue::Entry& entry : read_unacked(&seqs)) {
         GroupTotals* group = add(entry);

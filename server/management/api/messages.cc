@@ -72,10 +72,10 @@ HttpResponse get_messages(Call& call) {
       out.object([&] { write_fetched(out, *got, format); });
     }
   });
-  SettleMail::Kind kind = SettleMail::Kind::kNack;
-  if (mode == "ack_requeue_false") kind = SettleMail::Kind::kAck;
-  if (mode == "reject_requeue_true") kind = SettleMail::Kind::kFail;
-  if (mode == "reject_requeue_false") kind = SettleMail::Kind::kReject;
+  SettleKind kind = SettleKind::kRequeue;
+  if (mode == "ack_requeue_false") kind = SettleKind::kAck;
+  if (mode == "reject_requeue_true") kind = SettleKind::kRequeueFailed;
+  if (mode == "reject_requeue_false") kind = SettleKind::kReject;
   client.settle_and_close(kind);
   return HttpResponse(200, out.take());
 }
@@ -118,7 +118,7 @@ HttpResponse update_delivery(Call& call) {
   if (action == "renew") {
     call.management.deliveries->hold(key, std::move(client));
   } else {
-    client->settle_and_close(action == "ack" ? SettleMail::Kind::kAck : SettleMail::Kind::kRelease);
+    client->settle_and_close(action == "ack" ? SettleKind::kAck : SettleKind::kInterrupted);
   }
   return HttpResponse(204);
 }

@@ -9,11 +9,13 @@
 
 #include "protocol/base/ids.h"
 #include "queue/message.h"
+#include "queue/settlement.h"
 
 // What loops send each other. The frequent kinds are plain values; everything rare is a Task.
 namespace leveret::server {
 
 class Loop;
+using queue::SettleKind;
 
 // Names a channel from another loop. `generation` tells a channel from a later one with the same
 // number.
@@ -63,20 +65,7 @@ struct DeliverMail {
 
 // To a queue's home loop: settlements in the order the client gave them.
 struct SettleMail {
-  enum class Kind : std::uint8_t {
-    kAck,
-    kReject,         // basic.reject or basic.nack without requeue
-    kNack,           // basic.nack with requeue
-    kFail,           // basic.reject with requeue
-    kRecover,        // basic.recover
-    kRequeue,        // the channel has closed
-    kUndeliver,      // the client never got it
-    kRelease,        // as kRequeue, but the client is not to blame, so no delivery limit counts it
-    kUndeliverable,  // as kReject, but it is the broker that cannot pass the message on
-    kUnwanted,       // the client has asked not to get such a message, so it is dropped
-    kUnprocessed,    // as kNack, but the delivery count stays
-  };
-  Kind kind = Kind::kAck;
+  SettleKind kind = SettleKind::kAck;
   QueueId queue;
   std::vector<MessageSeq> seqs;
 };

@@ -34,7 +34,7 @@ TEST(Balance, FindsAWrongByteCountOnTheDisk) {
   const std::vector<LoadedMessage> page{{MessageSeq(1), make_message("a", {.size = 10})},
                                         {MessageSeq(2), make_message("b", {.size = 20})}};
   EXPECT_EQ(
-      queue.check_page(1, page),
+      check_page(queue.pages().find_page(1), page),
       "the messages of a page are counted as 2 with 31 bytes, but a recount finds 2 with 30 bytes");
 }
 

@@ -158,11 +158,11 @@ TEST(Consumers, OldDeliveriesOfACancelledOneGiveNobodyCredit) {
 
 TEST(Consumers, ExclusiveOneIsKnownWhileItIsThere) {
   Script q;
-  EXPECT_FALSE(q.queue().has_exclusive_consumer());
+  EXPECT_FALSE(q.queue().consumers().has_exclusive());
   q.consume("c1", {.exclusive = true});
-  EXPECT_TRUE(q.queue().has_exclusive_consumer());
+  EXPECT_TRUE(q.queue().consumers().has_exclusive());
   q.cancel("c1");
-  EXPECT_FALSE(q.queue().has_exclusive_consumer());
+  EXPECT_FALSE(q.queue().consumers().has_exclusive());
 }
 
 TEST(Consumers, UnknownIdsAreIgnored) {

@@ -131,7 +131,7 @@ TEST_F(DeduplicatingQueue, ADeadLetterThatIsKeptIsNoMessageOfTheQueue) {
   const MessageSeq dead = take();
   queue.reject(dead, &effects);
   EXPECT_FALSE(holds("a"));
-  queue.dead_letter_moved(dead, now, &effects);
+  queue.departures().dead_letter_moved(dead, now, &effects);
   EXPECT_TRUE(holds("a"));
 }
 
@@ -183,7 +183,7 @@ class PagedDeduplication : public ::testing::Test {
   }
   PagedDeduplication() {
     for (const char* value : kValues) publish(value);
-    queue.page_out(100'000, &effects);
+    queue.storage().page_out(100'000, &effects);
     note();
     disk.finish_writes(false, &effects);
     note();
@@ -221,9 +221,9 @@ TEST_F(PagedDeduplication, APurgeForgetsThoseOnTheDiskToo) {
 TEST_F(PagedDeduplication, WhatCanNotBeReadBackIsForgotten) {
   std::size_t lost = 0;
   std::vector<PageNumber> pages;
-  queue.for_each_page([&](const Page& page) { pages.push_back(page.number); });
+  queue.pages().for_each_page([&](const Page& page) { pages.push_back(page.number); });
   for (const PageNumber number : pages) {
-    lost += queue.find_page(number)->count;
+    lost += queue.pages().find_page(number)->count;
     queue.page_loaded(number, {}, 1000, &effects);
   }
   EXPECT_GT(lost, 3u);

@@ -120,7 +120,7 @@ TEST_F(ExpiryInPages, APageAroundAnotherStaysInMemoryOnAFullDisk) {
   queue_.restore(std::move(restored), &effects_);
   PageSizes sizes{.page_bytes = 2000, .keep_bytes = 0};
   sizes.may_write = false;
-  queue_.page_out(UINT32_MAX, sizes, &effects_);
+  queue_.storage().page_out(UINT32_MAX, sizes, &effects_);
   EXPECT_EQ(queue_.check_balance(), "");
   EXPECT_EQ(queue_.counts().paged, 1U);
 }
@@ -165,7 +165,7 @@ RC_GTEST_PROP(ExpiryWithoutRoom, DeadLettersKeepTheirOrder, ()) {
       for (int left = pick(40); left > 0; --left)
         queue.publish(make_message("m", {}), ++now, &effects);
     } else if (action == 1) {
-      queue.page_out(static_cast<std::uint64_t>(pick(10'000)), &effects);
+      queue.storage().page_out(static_cast<std::uint64_t>(pick(10'000)), &effects);
     } else if (action == 2) {
       disk.finish_writes(false, &effects);
     } else if (action == 3) {
@@ -204,10 +204,11 @@ TEST(ManyLevels, KeepLittleInMemoryAndAllExpire) {
     };
     for (std::uint64_t i = 0; i < kCount; ++i)
       queue.publish(make_message("m", {.priority = static_cast<std::uint8_t>(i)}), kNow, &effects);
-    queue.page_out(UINT32_MAX, &effects);
+    queue.storage().page_out(UINT32_MAX, &effects);
     serve(kNow);
     EXPECT_EQ(kCount - queue.counts().paged, delays ? 0U : 256U);
-    queue.for_each_page([](const Page& page) { EXPECT_EQ(page.alive.list().size(), page.count); });
+    queue.pages().for_each_page(
+        [](const Page& page) { EXPECT_EQ(page.alive.list().size(), page.count); });
     // This drops the deadlines of the paged messages.
     queue.publish(make_message("m", {}), kNow, &effects);
     queue.on_timer(kNow + kTtl, &effects);
@@ -221,7 +222,7 @@ TEST_F(ExpiryInPages, WhatARestartFindsBetweenPagesFarApartMakesPagesOfTheUsualS
   restore({stored_page(1, 2), stored_page(kFar, kFar + 1)},
           {3, kPageSeqsMax, 3 * kPageSeqsMax, kFar - 1});
   std::size_t pages = 0;
-  queue_.for_each_page([&pages](const Page& page) {
+  queue_.pages().for_each_page([&pages](const Page& page) {
     ++pages;
     EXPECT_LE(page.alive.last() - page.alive.first(), kPageSeqsMax);
   });
@@ -235,7 +236,7 @@ TEST_F(ExpiryInPages, APageThatIsBeingWrittenGoesBehindOlderMessagesInMemory) {
                    &effects_);
   }
   // The first stay in memory, for whoever consumes.
-  queue_.page_out(2000, &effects_);
+  queue_.storage().page_out(2000, &effects_);
   const auto paged = [](const Effect& effect) { return effect.kind == Effect::Kind::kPageOut; };
   ASSERT_TRUE(std::any_of(effects_.begin(), effects_.end(), paged));
   collect();

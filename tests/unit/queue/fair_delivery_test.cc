@@ -79,7 +79,7 @@ TEST(FairDelivery, ManyBacklogsOnTheDiskAreNotReadAgainForEachTurn) {
     for (Delivered batch = q.run(); !batch.empty(); batch = q.run()) {
       for (const std::uint64_t seq : batch) q.ack(seq);
     }
-    EXPECT_EQ(q.queue.balance().acknowledged, kMessages);
+    EXPECT_EQ(q.queue.departures().balance().acknowledged, kMessages);
     EXPECT_LT(q.page_reads, 3 * pages);
     EXPECT_LT(q.peak_bytes, 3 * SelectingQueue::kBudget);
   }

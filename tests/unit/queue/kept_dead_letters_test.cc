@@ -191,7 +191,7 @@ TEST(KeptDeadLetter, IsStillDeadAfterARestart) {
   before.get(false, 0, &effects);
   before.reject(MessageSeq(1), &effects);
   effects.clear();
-  before.dead_letter_failed(MessageSeq(1), 0, &effects);
+  before.departures().dead_letter_failed(MessageSeq(1), 0, &effects);
   ASSERT_EQ(effects.size(), 1u);
   Entry dead;
   dead.seq = effects[0].seq;
@@ -218,7 +218,7 @@ TEST(KeptDeadLetter, IsStillDeadAfterARestart) {
   EXPECT_TRUE(effects[0].kept);
   EXPECT_EQ(effects[0].reason, DeadLetterReason::kRejected);
   EXPECT_EQ(effects[0].seq, MessageSeq(1));
-  const auto settle = after.dead_letter_moved(MessageSeq(1), 6000, &effects);
+  const auto settle = after.departures().dead_letter_moved(MessageSeq(1), 6000, &effects);
   ASSERT_TRUE(settle);
   EXPECT_TRUE(settle->appended);
   EXPECT_EQ(settle->journal_file, 1u);
@@ -236,7 +236,7 @@ TEST(KeptDeadLetter, OneFromAPageIsAppendedAndThePageGoes) {
   queue.publish(make_message("m1", kPersistent), 0, &effects);
   queue.publish(make_message("m2", kPersistent), 0, &effects);
   queue.publish(make_message("m3", short_lived), 0, &effects);
-  queue.page_out(10000, &effects);
+  queue.storage().page_out(10000, &effects);
   for (const Effect& effect : effects) disk.note(effect);
   disk.finish_writes(/*fail=*/false, &effects);
   ASSERT_EQ(queue.counts().paged, 2u);

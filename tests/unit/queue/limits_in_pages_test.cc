@@ -31,7 +31,7 @@ std::vector<std::string> dropped(config::OverflowDrops drops, const std::vector<
     effects.clear();
   };
   for (int i = 0; i < 5; ++i) queue.publish(make_message("low" + std::to_string(i)), 0, &effects);
-  queue.page_out(1 << 20, &effects);
+  queue.storage().page_out(1 << 20, &effects);
   serve();
   disk.finish_writes(/*fail=*/false, &effects);
   EXPECT_EQ(queue.counts().paged, 4u);

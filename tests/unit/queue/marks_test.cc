@@ -37,7 +37,7 @@ class MarksTest : public testing::Test {
     return words;
   }
   void marked() {
-    queue_.mark_durable(mark_);
+    queue_.mark().note_durable(mark_);
     queue_.pump(0, 100, &effects_);
   }
 
@@ -94,7 +94,7 @@ TEST_F(MarksTest, OlderMarkThatBecomesDurableDoesNotStandForANewerOne) {
   EXPECT_EQ(asked(), "mark 0");
   consume();
   EXPECT_EQ(asked(), "mark all");
-  queue_.mark_durable(first);
+  queue_.mark().note_durable(first);
   queue_.pump(0, 100, &effects_);
   EXPECT_EQ(asked(), "");
   marked();

@@ -17,11 +17,12 @@ class PageDisk {
   // Takes up what the queue asks for; other effects are none of its business.
   void note(const Effect& effect) {
     if (effect.kind == Effect::Kind::kPageOut) {
-      writes_.emplace_back(effect.page, queue_.find_page(effect.page)->run);
+      writes_.emplace_back(effect.page, queue_.pages().find_page(effect.page)->run);
     } else if (effect.kind == Effect::Kind::kPageIn) {
       reads_.push_back(effect.page);
     } else if (effect.kind == Effect::Kind::kPageGone) {
-      for (const PageLocation& where : queue_.take_gone_pages()) written_.erase(where.segment);
+      for (const PageLocation& where : queue_.pages().take_gone_pages())
+        written_.erase(where.segment);
     }
   }
 
@@ -30,12 +31,13 @@ class PageDisk {
     const auto writes = std::exchange(writes_, {});
     for (const auto& [number, run] : writes) {
       if (fail) {
-        queue_.page_failed(number, effects);
+        queue_.storage().page_failed(number, effects);
         continue;
       }
       written_[number] = run;
-      MessageQueue::Released released;
-      queue_.page_stored(number, {.segment = number, .offset = 0, .bytes = 1}, &released, effects);
+      PagedMessages::Released released;
+      queue_.pages().page_stored(number, {.segment = number, .offset = 0, .bytes = 1}, &released,
+                                 effects);
     }
   }
 

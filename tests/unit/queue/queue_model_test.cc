@@ -231,7 +231,7 @@ class Pair {
         end_dead_letter(command);
         break;
       case Do::kPageOut:
-        queue_.page_out(std::uint64_t{command.a} * 20, &effects_);
+        queue_.storage().page_out(std::uint64_t{command.a} * 20, &effects_);
         break;
       case Do::kFinishWrites:
         disk_.finish_writes(command.a % 8 == 0, &effects_);
@@ -363,10 +363,10 @@ class Pair {
       seq = model_.dead()[command.a % model_.dead().size()].message.seq;
     }
     if (command.what == Do::kFailed) {
-      queue_.dead_letter_failed(MessageSeq(seq), now_, &effects_);
+      queue_.departures().dead_letter_failed(MessageSeq(seq), now_, &effects_);
       model_.failed(seq, now_);
     } else {
-      const auto settle = queue_.dead_letter_moved(MessageSeq(seq), now_, &effects_);
+      const auto settle = queue_.departures().dead_letter_moved(MessageSeq(seq), now_, &effects_);
       if (settle && settle->appended) effects_.push_back(*settle);
       model_.moved(seq, now_);
     }
@@ -463,7 +463,7 @@ class Pair {
     };
     RC_ASSERT(queue_.check_balance() == std::string());
     RC_ASSERT(tied(queue_.counts()) == tied(model_.counts()));
-    RC_ASSERT(queue_.has_exclusive_consumer() == model_.has_exclusive_consumer());
+    RC_ASSERT(queue_.consumers().has_exclusive() == model_.has_exclusive_consumer());
     for (const QueueModel::Consumer& consumer : model_.consumers()) {
       const Supply supply = queue_.supply_of(ConsumerId(consumer.id));
       RC_ASSERT(supply.available == model_.supply_of(consumer).available);

@@ -32,7 +32,7 @@ class ReturnedPages : public testing::Test {
     disk_.finish_writes(/*fail=*/false, &effects_);
   }
   std::uint64_t page_out() {
-    const std::uint64_t taken = queue_.page_out(1 << 20, &effects_);
+    const std::uint64_t taken = queue_.storage().page_out(1 << 20, &effects_);
     serve();
     return taken;
   }

@@ -165,13 +165,13 @@ void Script::reject(std::string_view name) {
 }
 
 void Script::moved(std::string_view name) {
-  const auto settle = queue_.dead_letter_moved(seq_of(name), now_, &effects_);
+  const auto settle = queue_.departures().dead_letter_moved(seq_of(name), now_, &effects_);
   if (settle && settle->appended) effects_.push_back(*settle);
   collect();
 }
 
 void Script::failed(std::string_view name) {
-  queue_.dead_letter_failed(seq_of(name), now_, &effects_);
+  queue_.departures().dead_letter_failed(seq_of(name), now_, &effects_);
   collect();
 }
 

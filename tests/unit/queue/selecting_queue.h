@@ -69,9 +69,9 @@ class SelectingQueue {
 
  private:
   void follow() {
-    const std::uint64_t bytes = queue.bytes_in_memory();
+    const std::uint64_t bytes = queue.storage().bytes_in_memory();
     peak_bytes = std::max(peak_bytes, bytes);
-    if (bytes > kBudget) queue.page_out(bytes - kBudget / 2, &effects);
+    if (bytes > kBudget) queue.storage().page_out(bytes - kBudget / 2, &effects);
     while (!effects.empty()) {
       for (const Effect& effect : std::exchange(effects, {})) {
         disk.note(effect);

@@ -54,7 +54,7 @@ class SelectionRun {
     } else if (what < 66) {
       advance(a % 15);
     } else if (what < 75) {
-      queue_.page_out(a * 100, {600 + b % 3 * 600, b % 2 * 100}, &effects_);
+      queue_.storage().page_out(a * 100, {600 + b % 3 * 600, b % 2 * 100}, &effects_);
     } else if (what < 80) {
       disk_.finish_writes(a % 8 == 0, &effects_);
     } else if (what < 85) {
@@ -389,7 +389,7 @@ class SelectionRun {
       settings.retry_type = static_cast<config::RetryType>(b % 4);
       for (auto& [seq, message] : messages_) message.due = ends_waits ? 0 : message.due;
     } else if (a % 4 == 2) {
-      queue_.leave_journal(journal_file_++, b % 2 == 0, &effects_);
+      queue_.storage().leave_journal(journal_file_++, b % 2 == 0, &effects_);
     } else if (unacked().empty() && !(settings.group_concurrency && has_waits())) {
       settings.group_by = settings.group_by ? std::nullopt : std::optional<std::string>("exchange");
     }
@@ -421,7 +421,7 @@ class SelectionRun {
       for (const Effect& effect : std::exchange(effects_, {})) {
         disk_.note(effect);
         ledger_.note(effect);
-        if (effect.kind == Effect::Kind::kMark) queue_.mark_durable(effect.count);
+        if (effect.kind == Effect::Kind::kMark) queue_.mark().note_durable(effect.count);
         if (effect.kind == Effect::Kind::kDeliver) check_delivery(effect);
         if (effect.kind == Effect::Kind::kDeadLetter) check_death(effect);
       }
@@ -506,10 +506,10 @@ class SelectionRun {
     std::vector<std::uint64_t> seqs;
     Cursor cursor;
     while (true) {
-      Look look = queue_.look(&cursor, 4);
+      Look look = queue_.view().look(&cursor, 4);
       if (look.page != nullptr) {
         const PageNumber number = look.page->number;
-        look.entries = queue_.still_ready(number, look.after, disk_.read(number));
+        look.entries = queue_.view().still_ready(number, look.after, disk_.read(number));
       } else if (cursor.levels_done > options_.settings.max_priority.value_or(0)) {
         return seqs;
       }

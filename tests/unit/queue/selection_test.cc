@@ -239,7 +239,7 @@ TEST(Groups, ACorruptPageDoesNotBlockItsGroups) {
   q.consume("");
   Delivered next = q.run();
   std::uint64_t lost = 0;
-  q.queue.for_each_page([&](const Page& page) {
+  q.queue.pages().for_each_page([&](const Page& page) {
     if (page.resident || lost > 0) return;
     lost = page.count;
     q.disk.lose(page.number);
@@ -292,7 +292,7 @@ TEST(Retries, MessagesThatReturnIntoTheMiddleOfPagesDoNotPileUpInMemory) {
   q.queue.remove_consumer(red, q.now, &q.effects);
   for (const std::uint64_t seq : held) q.reject(seq);
   for (int i = 0; i < 100; ++i) q.run();
-  EXPECT_LT(q.queue.bytes_in_memory(), 2 * SelectingQueue::kBudget);
+  EXPECT_LT(q.queue.storage().bytes_in_memory(), 2 * SelectingQueue::kBudget);
   q.consume("", {.no_ack = true});
   const Delivered all = q.run();
   EXPECT_EQ(all.size(), kBacklog);

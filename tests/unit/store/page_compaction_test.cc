@@ -37,7 +37,7 @@ struct PagedFanOut {
     }
     for (const StoreId id : ids) {
       tell(id, [](MessageQueue& core, Effects* effects) {
-        core.page_out(UINT32_MAX, {16 * 1024, 0}, effects);
+        core.storage().page_out(UINT32_MAX, {16 * 1024, 0}, effects);
       });
       rig->settle_down();
     }

@@ -79,12 +79,12 @@ class PageSurvey : public QueueStoreTest {
   void remove_all_readable() {
     Cursor cursor;
     while (true) {
-      Look seen = core().look(&cursor, 10);
+      Look seen = core().view().look(&cursor, 10);
       if (seen.page == nullptr && seen.entries.empty()) return;
       if (seen.page != nullptr) {
         seen.entries =
-            core().still_ready(seen.page->number, seen.after,
-                               *rig().loop().page_reader()->read_now(seen.page->location));
+            core().view().still_ready(seen.page->number, seen.after,
+                                      *rig().loop().page_reader()->read_now(seen.page->location));
       }
       for (const Entry& entry : seen.entries)
         run([&](Effects* effects) { core().remove(entry, effects); });
@@ -136,7 +136,7 @@ TEST_F(PageSurvey, BrowsingADamagedPageCorrectsTheCounts) {
   for (const std::string& name : store_files(disk_)) {
     if (name.starts_with("segment-")) flip(disk_, name, 100);
   }
-  core().for_each_page([this](const Page& page) {
+  core().pages().for_each_page([this](const Page& page) {
     rig().loop().read_page(1, page.location, [](const auto&, const auto&) {});
   });
   rig().settle_down();

@@ -120,7 +120,7 @@ void SmallBroker::requeue(StoreId id) {
 
 void SmallBroker::page_out(StoreId id) {
   Effects effects;
-  find(id).core().page_out(kAll, &effects);
+  find(id).core().storage().page_out(kAll, &effects);
   execute(find(id), &effects);
   run();
 }

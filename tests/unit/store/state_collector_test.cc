@@ -54,7 +54,7 @@ TEST_F(StateCollectorTest, MessagesThatArePagedOutBetweenTwoStepsKeepTheirJourna
   rig().turn();
   for (StoreId id = 1; id <= 2 * step_; ++id) {
     Effects effects;
-    rig().queue(id).core().leave_journal(file, /*rewrite=*/false, &effects);
+    rig().queue(id).core().storage().leave_journal(file, /*rewrite=*/false, &effects);
     rig().queue(id).execute(effects);
   }
   for (int i = 0; i < 10; ++i) rig().turn();

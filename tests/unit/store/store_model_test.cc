@@ -73,7 +73,7 @@ class Model {
         ids_[command.queue] = ++last_id_;
         break;
       case 7:
-        queue.page_out();
+        queue.storage().page_out();
         break;
       case 8:
         rig_->store().save_state(true);
@@ -191,17 +191,17 @@ class Model {
     MessageQueue& core = queue.core();
     List& list = lists_[queue.id];
     const std::uint64_t ready = core.counts().ready;
-    core.set_kept_reasons(config::DiscardReasons().set());
-    Purge steps{DiscardReason::kPurged, MessageSeq(core.last_seq())};
+    core.departures().set_kept_reasons(config::DiscardReasons().set());
+    Purge steps = core.begin_purge(DiscardReason::kPurged);
     publish({queue.id}, 0);
     Effects skipped;
-    core.purge_pages(&steps, std::uint64_t{10} * bytes, &skipped);
+    steps.drop_pages(std::uint64_t{10} * bytes, &skipped);
     queue.execute(skipped);
-    std::uint64_t seen = steps.count;
+    std::uint64_t seen = steps.count();
     std::uint64_t previous = 0;
     for (bool is_finished = false; !is_finished; rig_->settle_down()) {
       Effects effects;
-      is_finished = core.purge_some(&steps, bytes, &effects) == PurgeState::kFinished;
+      is_finished = steps.drop_some(bytes, &effects) == Purge::State::kFinished;
       for (const Effect& effect : effects) {
         if (effect.kind != Effect::Kind::kDiscard) continue;
         RC_ASSERT(effect.seq.value > previous);
@@ -212,7 +212,7 @@ class Model {
       queue.execute(effects);
     }
     RC_ASSERT(seen == ready);
-    RC_ASSERT(steps.count == ready);
+    RC_ASSERT(steps.count() == ready);
     RC_ASSERT(core.check_balance().empty());
     std::erase_if(list, [&steps](const auto& item) {
       return !item.second.held && item.first <= steps.last.value;

@@ -96,7 +96,7 @@ void StoreRig::Queue::requeue(std::uint64_t seq) {
 
 void StoreRig::Queue::page_out() {
   Effects effects;
-  core_.page_out(1 << 20, &effects);
+  core_.storage().page_out(1 << 20, &effects);
   execute(effects);
 }
 

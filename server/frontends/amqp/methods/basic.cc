@@ -90,18 +90,18 @@ void on_basic_method(Channel& channel, std::uint16_t method_id, std::string_view
       return on_publish(channel, args);
     case protocol::BasicAck::method_id:
       if (const auto ack = decoded<protocol::BasicAck>(channel, args)) {
-        channel.settle(SettleMail::Kind::kAck, ack->delivery_tag, ack->multiple);
+        channel.settle(SettleKind::kAck, ack->delivery_tag, ack->multiple);
       }
       return;
     case protocol::BasicNack::method_id:
       if (const auto nack = decoded<protocol::BasicNack>(channel, args)) {
-        channel.settle(nack->requeue ? SettleMail::Kind::kNack : SettleMail::Kind::kReject,
+        channel.settle(nack->requeue ? SettleKind::kRequeue : SettleKind::kReject,
                        nack->delivery_tag, nack->multiple);
       }
       return;
     case protocol::BasicReject::method_id:
       if (const auto reject = decoded<protocol::BasicReject>(channel, args)) {
-        channel.settle(reject->requeue ? SettleMail::Kind::kFail : SettleMail::Kind::kReject,
+        channel.settle(reject->requeue ? SettleKind::kRequeueFailed : SettleKind::kReject,
                        reject->delivery_tag, false);
       }
       return;

@@ -1,17 +1,9 @@
+#include "queue/page_expiry.h"
+
 #include <algorithm>
-#include <cstddef>
-#include <cstdint>
-#include <optional>
-#include <utility>
-#include <vector>
 
-#include "queue/paged_messages.h"
-
-// Expiry of messages in pages.
-//
-// A page is read when a message in it is due. With random expirations that would be again and
-// again, so the messages that are due next stay in memory then, and pages are read one at a time.
 namespace leveret::queue {
+
 namespace {
 
 // Leftovers among the deadlines below this number are not worth a rebuild.
@@ -27,14 +19,15 @@ constexpr MonotonicMs kReadGapMs = 2;
 
 }  // namespace
 
-void PagedMessages::add_deadline(const Entry& entry) {
+void PageExpiry::add_deadline(const Entry& entry) {
   if (entry.expires_at == kNever) return;
   prune_deadlines();
   deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
 }
 
-void PagedMessages::prune_deadlines() {
-  if (deadlines_.size() <= kDeadlinesSlack + 2 * (ready_.size() - paged_ + soon_.size())) return;
+void PageExpiry::prune_deadlines() {
+  if (deadlines_.size() <= kDeadlinesSlack + 2 * (ready_.size() - table_.count + soon_.size()))
+    return;
   deadlines_.clear();
   for (const auto& [seq, soon] : soon_) {
     deadlines_.add({soon.expires_at, soon.seq, soon.message->priority()});
@@ -45,7 +38,7 @@ void PagedMessages::prune_deadlines() {
   });
 }
 
-MonotonicMs PagedMessages::page_deadline(const Page& page) const {
+MonotonicMs PageExpiry::page_deadline(const Page& page) const {
   if (page.resident || page.count == 0 || settings_.type == config::QueueType::kStream)
     return kNever;
   if (settings_.ignores_expiration) return kNever;
@@ -57,26 +50,26 @@ MonotonicMs PagedMessages::page_deadline(const Page& page) const {
   return at;
 }
 
-void PagedMessages::note_deadline(const Page& page) {
+void PageExpiry::note_deadline(const Page& page) {
   const MonotonicMs at = page_deadline(page);
   pages_deadline_ = std::min(pages_deadline_, at);
   // Expired messages that wait for room can be paged out while a later page is being read.
   if (due_page_ != 0) unread_due_ = std::min(unread_due_, DuePoint{at, page.alive.first()});
 }
 
-void PagedMessages::look_at_due_pages(MonotonicMs now, Effects* effects) {
+void PageExpiry::look_at_due_pages(MonotonicMs now, Effects* effects) {
   if (reading_due_page_) return;
   if (due_page_ != 0) {
     if (now < read_due_at_) return;
-    const auto at = pages_.find(due_page_);
-    if (at != pages_.end() && !at->second->resident && at->second->run == nullptr) {
+    const auto at = table_.pages.find(due_page_);
+    if (at != table_.pages.end() && !at->second->resident && at->second->run == nullptr) {
       reading_due_page_ = true;
-      return read(*at->second, effects);
+      return request_read(*at->second, effects);
     }
-    forget_due_page();
+    note_read(due_page_);
   }
   pages_deadline_ = kNever;
-  for (const auto& [number, page] : pages_) {
+  for (const auto& [number, page] : table_.pages) {
     MonotonicMs at = page_deadline(*page);
     if (at <= now && page->run != nullptr) {
       std::vector<Entry> entries;
@@ -98,13 +91,15 @@ void PagedMessages::look_at_due_pages(MonotonicMs now, Effects* effects) {
   if (due_page_ != 0) look_at_due_pages(now, effects);
 }
 
-void PagedMessages::forget_due_page() {
+bool PageExpiry::note_read(PageNumber number) {
+  if (number != due_page_) return false;
   due_page_ = 0;
   reading_due_page_ = false;
   unread_due_ = {};
+  return true;
 }
 
-void PagedMessages::keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs now) {
+void PageExpiry::keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs now) {
   page.own_expiry_min = kNever;
   page.published_min = kNever;
   for (const Entry& entry : entries) {
@@ -117,11 +112,11 @@ void PagedMessages::keep_soon(Page& page, std::vector<Entry> entries, MonotonicM
   std::sort(entries.begin(), entries.end(), [](const Entry& a, const Entry& b) {
     return a.expires_at != b.expires_at ? a.expires_at < b.expires_at : a.seq < b.seq;
   });
-  const bool has_memory = may_read_ahead(page);
-  const std::uint64_t share =
-      !has_memory
-          ? kSoonOfPageMin
-          : std::clamp<std::uint64_t>(kSoonBytes / pages_.size(), kSoonOfPageMin, kSoonOfPageMax);
+  const bool has_memory = !page.stored || budget_.may_read_ahead(page.memory_to_read());
+  const std::uint64_t share = !has_memory
+                                  ? kSoonOfPageMin
+                                  : std::clamp<std::uint64_t>(kSoonBytes / table_.pages.size(),
+                                                              kSoonOfPageMin, kSoonOfPageMax);
   std::size_t due = 0;
   std::uint64_t bytes = 0;
   page.unread_due = kNever;
@@ -141,7 +136,7 @@ void PagedMessages::keep_soon(Page& page, std::vector<Entry> entries, MonotonicM
   if (due < page.count / kFewDue) read_due_at_ = now + kReadGapMs;
 }
 
-std::optional<Entry> PagedMessages::take_soon(std::uint64_t seq) {
+std::optional<Entry> PageExpiry::take_soon(std::uint64_t seq) {
   const auto at = soon_.find(seq);
   if (at == soon_.end()) return std::nullopt;
   Entry entry = std::move(at->second);
@@ -150,40 +145,19 @@ std::optional<Entry> PagedMessages::take_soon(std::uint64_t seq) {
   return entry;
 }
 
-void PagedMessages::forget_soon() {
+void PageExpiry::forget_soon() {
   soon_.clear();
   soon_.rehash(0);
-  for (const auto& [number, page] : pages_) page->unread_due.reset();
+  for (const auto& [number, page] : table_.pages) page->unread_due.reset();
 }
 
-std::optional<Entry> PagedMessages::take_expired(MessageSeq seq, Effects* effects) {
-  auto entry = take_soon(seq.value);
-  if (!entry) return std::nullopt;
-  // It may have gone otherwise: with its page, or since that is in memory again.
-  Page* page = page_of(*entry);
-  if (page == nullptr || page->resident || !page->alive.contains(seq.value)) return std::nullopt;
-  ready_.forget_in_page(page->level, 1, entry->message->body_size());
-  --paged_;
-  paged_bytes_ -= entry->message->body_size();
-  if (settings_.keeps_dead_letters()) {
-    // The page is not in memory, and nothing in it may be.
-    if (entry->appended) {
-      append_again(*entry, effects);
-    } else {
-      settle_in_page(*entry, effects);
-      entry->page = 0;
-    }
-  }
-  return entry;
-}
-
-void PagedMessages::review_deadlines() {
+void PageExpiry::review_deadlines() {
   forget_soon();
   pages_deadline_ = kNever;
-  for (const auto& [number, page] : pages_) note_deadline(*page);
+  for (const auto& [number, page] : table_.pages) note_deadline(*page);
 }
 
-std::optional<MonotonicMs> PagedMessages::next_look(std::optional<MonotonicMs> in_memory) const {
+std::optional<MonotonicMs> PageExpiry::next_look(std::optional<MonotonicMs> in_memory) const {
   // Nothing expires before a due page has been read.
   if (due_page_ != 0) return reading_due_page_ ? std::nullopt : std::optional(read_due_at_);
   if (pages_deadline_ == kNever) return in_memory;
