@@ -19,6 +19,8 @@ struct AmqpError {
   // The method that caused it; 0,0 where none did.
   std::uint16_t class_id = 0;
   std::uint16_t method_id = 0;
+  // If `text` has Erlang terms, as in RabbitMQ, this is the explanation in plain English.
+  std::string plain = {};
 };
 
 // Builds "REPLY_NAME - explanation" with the scope that the code has in RabbitMQ: 311, 403, 404,

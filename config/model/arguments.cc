@@ -1,10 +1,9 @@
 #include "config/model/arguments.h"
 
 #include <algorithm>
-#include <limits>
 
-#include "config/model/argument_rules.h"
 #include "config/model/refusals.h"
+#include "config/model/setting_table.h"
 #include "protocol/base/words.h"
 
 namespace leveret::config {
@@ -35,13 +34,14 @@ QueueType type_of(FieldTable arguments) {
 
 AmqpError invalid_argument(const ObjectName& queue, std::string_view key,
                            const Complaint& complaint) {
-  return precondition_error("invalid arg '" + text(key) + "' for " + describe("queue", queue) +
-                            ": " + complaint);
+  const std::string start = "invalid arg '" + text(key) + "' for " + describe("queue", queue);
+  return precondition_error(start + ": " + complaint.term, start + ": " + complaint.plain);
 }
 
 AmqpError wrong_queue_type(const ObjectName& queue, std::string_view key, QueueType type) {
-  return precondition_error("invalid arg '" + text(key) + "' for " + describe("queue", queue) +
-                            " of queue type " + type_module(type));
+  const std::string start =
+      "invalid arg '" + text(key) + "' for " + describe("queue", queue) + " of queue type ";
+  return precondition_error(start + type_module(type), start + text(name_of(type)));
 }
 
 AmqpError invalid_type(std::string_view kind, const ObjectName& object, std::string_view key,
@@ -50,14 +50,11 @@ AmqpError invalid_type(std::string_view kind, const ObjectName& object, std::str
                             "' in " + describe(kind, object));
 }
 
-std::optional<AmqpError> check_queue_type(const ObjectName& queue, FieldTable arguments) {
-  const std::optional<FieldValue> value = arguments.find(kQueueType);
-  if (!value) return std::nullopt;
-  const auto type = value->string();
-  if (!type) return invalid_argument(queue, kQueueType, unacceptable_type(*value));
-  if (has_word(kQueueTypes, *type)) return std::nullopt;
-  return invalid_argument(queue, kQueueType,
-                          quoted("unsupported queue type '" + text(*type) + "'"));
+std::optional<AmqpError> check_argument(const ObjectName& queue, FieldTable arguments,
+                                        std::string_view key, const ValueRule& rule) {
+  const std::optional<FieldValue> value = arguments.find(key);
+  const Complaint complaint = value ? rule.check(*value) : Complaint();
+  return complaint.empty() ? std::nullopt : std::optional(invalid_argument(queue, key, complaint));
 }
 
 std::optional<AmqpError> check_lasting_properties(const ObjectName& queue, bool durable,
@@ -118,16 +115,18 @@ std::optional<AmqpError> parse_queue_arguments(const ObjectName& queue, FieldTab
   if (exchange && !exchange->string()) {
     return invalid_type("queue", queue, kDeadLetterExchange, *exchange);
   }
-  if (auto error = check_queue_type(queue, arguments)) return error;
-  for (const ArgumentRule& rule : queue_argument_rules()) {
+  if (auto error =
+          check_argument(queue, arguments, kQueueType, find_queue_argument(kQueueType)->value))
+    return error;
+  for (const Setting& rule : all_settings()) {
     const std::optional<FieldValue> value = arguments.find(rule.name);
-    if (!value || !knows(rule, settings.type)) continue;
-    const Complaint complaint = rule.check(*value, arguments, &settings);
+    if (!value || !rule.is_known_to(settings.type)) continue;
+    const Complaint complaint = rule.read(*value, &settings);
     if (!complaint.empty()) return invalid_argument(queue, rule.name, complaint);
   }
   for (const FieldTable::Entry& entry : arguments) {
-    const ArgumentRule* rule = find_queue_argument_rule(entry.name);
-    if (rule != nullptr && !knows(*rule, settings.type)) {
+    const Setting* rule = find_queue_argument(entry.name);
+    if (rule != nullptr && !rule->is_known_to(settings.type)) {
       return wrong_queue_type(queue, entry.name, settings.type);
     }
   }
@@ -142,17 +141,16 @@ std::vector<std::string> restore_queue_arguments(const ObjectName& queue, FieldT
                                                  QueueSettings* out, bool is_legacy) {
   std::vector<std::string> left_out;
   out->type = type_of(arguments);
-  if (const auto error = check_queue_type(queue, arguments)) left_out.push_back(error->text);
-  for (const ArgumentRule& rule : queue_argument_rules()) {
+  for (const Setting& rule : all_settings()) {
     const std::optional<FieldValue> value = arguments.find(rule.name);
-    if (!value || !knows(rule, out->type)) continue;
+    if (!value || !rule.is_known_to(out->type)) continue;
     // The queue has worked without it. A limit would now drop messages, and priorities would not
     // fit the order of those on the disk.
-    if (is_legacy && was_refused(rule, out->type)) {
+    if (is_legacy && rule.was_refused_by(out->type)) {
       left_out.push_back(wrong_queue_type(queue, rule.name, out->type).text);
       continue;
     }
-    const Complaint complaint = rule.check(*value, arguments, out);
+    const Complaint complaint = rule.read(*value, out);
     if (!complaint.empty()) {
       left_out.push_back(invalid_argument(queue, rule.name, complaint).text);
     }
@@ -172,10 +170,11 @@ std::string with_default_type(std::string arguments, std::string_view default_ty
 std::optional<AmqpError> compare_queue_arguments(const ObjectName& queue, FieldTable current,
                                                  FieldTable received, bool is_legacy) {
   const QueueType type = type_of(current);
-  for (const ArgumentRule& rule : queue_argument_rules()) {
+  for (const Setting& rule : all_settings()) {
     // A plug-in's argument: RabbitMQ does not compare it.
-    if (!knows(rule, type) || rule.name == kMessageDeduplication) continue;
-    if (is_legacy && (rule.was_ignored || was_refused(rule, type))) continue;
+    if (!rule.is_known_to(type) || rule.name == kMessageDeduplication) continue;
+    if (is_legacy && (rule.has(Setting::kArgumentWasIgnored) || rule.was_refused_by(type)))
+      continue;
     if (auto error = compare_one("queue", queue, rule.name, current, received)) return error;
   }
   return std::nullopt;
@@ -200,24 +199,19 @@ std::optional<AmqpError> compare_exchange_arguments(const ObjectName& exchange, 
 std::optional<AmqpError> parse_consumer_arguments(const ObjectName& queue, FieldTable arguments,
                                                   ConsumerArguments* out, QueueType type) {
   ConsumerArguments result;
-  if (const auto value = arguments.find("x-priority")) {
-    std::int64_t priority = 0;
-    const Complaint complaint = read_integer(*value, &priority);
-    if (!complaint.empty()) return invalid_argument(queue, "x-priority", complaint);
-    using Bounds = std::numeric_limits<std::int32_t>;
-    result.priority =
-        static_cast<std::int32_t>(std::clamp<std::int64_t>(priority, Bounds::min(), Bounds::max()));
-  }
+  if (auto error =
+          check_argument(queue, arguments, "x-priority", {ValueRule::Form::kCount, INT64_MIN}))
+    return error;
+  result.priority = static_cast<std::int32_t>(std::clamp<std::int64_t>(
+      arguments.get("x-priority").integer().value_or(0), INT32_MIN, INT32_MAX));
   const auto failover = arguments.find("x-cancel-on-ha-failover");
   if (failover && type == QueueType::kClassic && !failover->boolean()) {
     return invalid_argument(queue, "x-cancel-on-ha-failover", unacceptable_type(*failover));
   }
-  if (const auto value = arguments.find("x-consumer-timeout")) {
-    std::int64_t ms = 0;
-    const Complaint complaint = read_non_negative(*value, &ms);
-    if (!complaint.empty()) return invalid_argument(queue, "x-consumer-timeout", complaint);
-    result.timeout_ms = ms;
-  }
+  if (auto error =
+          check_argument(queue, arguments, "x-consumer-timeout", {ValueRule::Form::kMilliseconds}))
+    return error;
+  result.timeout_ms = arguments.get("x-consumer-timeout").integer();
   for (const FieldTable::Entry& entry : arguments) {
     if ((entry.name == "x-stream-offset" && type != QueueType::kStream) ||
         (entry.name == "x-cancel-on-ha-failover" && type == QueueType::kQuorum)) {

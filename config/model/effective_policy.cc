@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <functional>
 #include <initializer_list>
-#include <limits>
 #include <map>
 #include <utility>
 
 #include "config/model/exchange_rules.h"
-#include "config/model/policy_keys.h"
 #include "config/model/redelivery_keys.h"
-#include "config/model/stream_arguments.h"
+#include "config/model/setting_table.h"
 
 namespace leveret::config {
 
@@ -23,31 +21,7 @@ using Source = EffectiveKey::Source;
 using Policy = std::shared_ptr<const PolicyDefinition>;
 
 constexpr std::string_view kAlternateKey = "alternate-exchange";
-constexpr std::string_view kDeadLetterExchange = "dead-letter-exchange";
-constexpr std::string_view kDeadLetterRoutingKey = "dead-letter-routing-key";
-constexpr std::string_view kDeadLetterStrategy = "dead-letter-strategy";
-constexpr std::string_view kMessageDeduplication = "x-message-deduplication";
-constexpr std::string_view kOverflow = "overflow";
 constexpr std::string_view kPausedKey = "paused";
-
-struct NumberKey {
-  std::string_view name;
-  std::optional<std::int64_t> QueueSettings::*member;
-  // A policy may ask for more, which no clock could count.
-  std::int64_t max = std::numeric_limits<std::int64_t>::max();
-};
-constexpr NumberKey kNumbers[] = {
-    {"consumer-timeout", &QueueSettings::consumer_timeout_ms},
-    {kRetryMaxKey, &QueueSettings::retry_max_ms},
-    {kRetryMinKey, &QueueSettings::retry_min_ms},
-    {"delivery-limit", &QueueSettings::delivery_limit},
-    {"expires", &QueueSettings::expires_ms, kExpiryMaxMs},
-    {"max-age", &QueueSettings::max_age_ms},
-    {"max-length", &QueueSettings::max_length},
-    {"max-length-bytes", &QueueSettings::max_length_bytes},
-    {"message-ttl", &QueueSettings::message_ttl_ms, kExpiryMaxMs},
-    {"stream-max-segment-size-bytes", &QueueSettings::segment_bytes},
-};
 
 // Who wants to set a key.
 struct Claims {
@@ -61,36 +35,15 @@ std::optional<FieldValue> value_in(const Policy& policy, std::string_view key) {
   return policy ? FieldTable(policy->definition).find(key) : std::nullopt;
 }
 
-std::optional<std::string> string_in(const Policy& policy, std::string_view key) {
-  const auto value = value_in(policy, key);
-  if (!value || !value->string()) return std::nullopt;
-  return std::string(*value->string());
-}
-
-std::optional<std::int64_t> number_in(const Policy& policy, std::string_view key) {
-  const auto value = value_in(policy, key);
-  if (value && value->string()) return parse_stream_interval(value->payload);
-  const auto number = value ? value->integer() : std::nullopt;
-  // Only a delivery limit may be negative. It is none then, so any other limit is stronger.
-  return number && *number < 0 ? std::nullopt : number;
-}
-
-Overflow overflow_in(const Policy& policy) {
-  const auto text = string_in(policy, kOverflow);
-  if (text == "reject-publish") return Overflow::kRejectPublish;
-  if (text == "reject-publish-dlx") return Overflow::kRejectPublishDlx;
-  return Overflow::kDropHead;
-}
-
 void add_claims(const AppliedPolicies& policies, std::uint8_t types, Policy Claims::*holder,
                 ClaimsByKey* claims) {
   for (const Policy& policy : policies) {
     for (const FieldTable::Entry& entry : FieldTable(policy->definition)) {
-      const PolicyKey* key = find_policy_key(entry.name);
-      if (key == nullptr || (reached_types(*key, policy->apply_to) & types) == 0) continue;
-      if (key->was_unchecked && !key->fits(entry.value)) continue;
-      if (key->name == kRetryTypeKey && lacks_retry_min(FieldTable(policy->definition))) continue;
-      Policy& strongest = (*claims)[key->name].*holder;
+      const Setting* key = find_policy_key(entry.name);
+      if (key == nullptr || (key->reached_types(policy->apply_to) & types) == 0) continue;
+      if (key->has(Setting::kKeyWasIgnored) && !key->fits(entry.value)) continue;
+      if (entry.name == kRetryTypeKey && lacks_retry_min(FieldTable(policy->definition))) continue;
+      Policy& strongest = (*claims)[key->key()].*holder;
       if (!strongest) strongest = policy;
     }
   }
@@ -101,19 +54,11 @@ ClaimsByKey claims_on_queue(const QueueSettings& from_arguments, const Effective
   const auto type = static_cast<std::uint8_t>(1 << static_cast<int>(from_arguments.type));
   add_claims(applied.policies, type, &Claims::policy, &claims);
   add_claims(applied.operator_policies, type, &Claims::operator_policy, &claims);
-  for (const NumberKey& number : kNumbers) {
-    if (from_arguments.*number.member) claims[number.name].argument = true;
+  for (const Setting& row : all_settings()) {
+    if (row.field.get != nullptr && row.field.get(from_arguments) && row.is_argument() &&
+        row.is_policy_key() && row.policy.precedence != Setting::Precedence::kAnyTrue)
+      claims[row.key()].argument = true;
   }
-  if (from_arguments.deduplicates) claims[kMessageDeduplication].argument = true;
-  if (from_arguments.overflow_declared) claims[kOverflow].argument = true;
-  if (from_arguments.dead_letter_exchange) claims[kDeadLetterExchange].argument = true;
-  if (from_arguments.dead_letter_routing_key) claims[kDeadLetterRoutingKey].argument = true;
-  if (from_arguments.dead_letter_strategy) claims[kDeadLetterStrategy].argument = true;
-  if (from_arguments.group_by) claims[kGroupByKey].argument = true;
-  if (from_arguments.group_concurrency) claims[kGroupConcurrencyKey].argument = true;
-  if (from_arguments.delivery_rate) claims[kDeliveryRateKey].argument = true;
-  if (from_arguments.retry_backoff) claims[kRetryBackoffKey].argument = true;
-  if (from_arguments.retry_type) claims[kRetryTypeKey].argument = true;
   return claims;
 }
 
@@ -136,106 +81,50 @@ Source first_of(const Claims& claims, std::initializer_list<Source> order) {
   return Source::kArgument;
 }
 
-Source lowest(const NumberKey& key, const Claims& claims, QueueSettings* settings) {
+Source lowest(const Setting& row, const Claims& claims, QueueSettings* settings) {
   Source source = first_of(claims, {Source::kArgument, Source::kPolicy, Source::kOperatorPolicy});
-  std::optional<std::int64_t>& value = settings->*key.member;
-  const auto lower = [&](Source candidate, const Policy& policy) {
-    const auto bound = number_in(policy, key.name);
-    if (!bound || (value && *value <= *bound)) return;
-    value = std::min(*bound, key.max);
-    source = candidate;
-  };
-  // A stream's policy takes the place of its argument, so that it can be told to keep more.
-  if (settings->type == QueueType::kStream && number_in(claims.policy, key.name)) value.reset();
-  lower(Source::kPolicy, claims.policy);
-  lower(Source::kOperatorPolicy, claims.operator_policy);
-  return source;
-}
-
-// As lowest(), for a limit that may be a fraction, or 0 for none.
-template <typename Number, typename Read>
-Source strictest(std::string_view key, const Claims& claims, const Read& read,
-                 std::optional<Number>* limit) {
-  Source source = Source::kArgument;
+  const bool zero_is_none = row.policy.precedence == Setting::Precedence::kLowestAboveZero;
   for (const Source candidate : {Source::kPolicy, Source::kOperatorPolicy}) {
-    const auto value = value_in(from(candidate, key, claims).policy, key);
-    const Number current = limit->value_or(0);
-    if (!value || (current > 0 && static_cast<double>(current) <= delivery_bound(*value))) continue;
-    *limit = read(*value);
+    const auto value = value_in(from(candidate, row.key(), claims).policy, row.key());
+    if (!value || row.value.number_of(*value) < 0) continue;
+    const auto current = row.field.get(*settings);
+    const bool stays =
+        current &&
+        (zero_is_none ? *current > 0 && *current <= delivery_bound(*value)
+                      : *current <= static_cast<long double>(row.value.number_of(*value)));
+    // A stream's policy takes the place of its argument, so that it can be told to keep more.
+    if (stays && !(settings->type == QueueType::kStream && candidate == Source::kPolicy)) continue;
+    row.store(*value, settings);
     source = candidate;
   }
   return source;
 }
 
-void take_string(std::string_view key, Source source, const Claims& claims,
-                 std::optional<std::string>* to) {
-  if (source == Source::kPolicy) *to = string_in(claims.policy, key);
-}
-
-bool pauses_queues(const Policy& policy) {
-  const auto value = value_in(policy, kPausedKey);
+bool turns_on(const Policy& policy, std::string_view key) {
+  const auto value = value_in(policy, key);
   return value && value->boolean().value_or(false);
 }
 
 // Sets what the key steers in *settings.
 Source settle(std::string_view key, const Claims& claims, QueueSettings* settings) {
-  for (const NumberKey& number : kNumbers) {
-    if (number.name == key) return lowest(number, claims, settings);
+  using enum Setting::Precedence;
+  // An operator policy is a cap. It must not raise the default, on which the order per key rests.
+  if (key == kGroupConcurrencyKey && !claims.argument && !claims.policy) {
+    settings->group_concurrency = 1;
+    return Source::kOperatorPolicy;
   }
-  if (key == kDeliveryRateKey)
-    return strictest(key, claims, read_delivery_rate, &settings->delivery_rate);
-  if (key == kGroupConcurrencyKey) {
-    // An operator policy is a cap. It must not raise the default, on which the order per key rests.
-    if (!claims.argument && !claims.policy) {
-      settings->group_concurrency = 1;
-      return Source::kOperatorPolicy;
-    }
-    return strictest(key, claims, std::mem_fn(&FieldValue::integer), &settings->group_concurrency);
-  }
-  if (key == kOverflow) {
-    const bool quorum = settings->type == QueueType::kQuorum;
-    const Source source =
-        quorum ? first_of(claims, {Source::kOperatorPolicy, Source::kPolicy, Source::kArgument})
-               : first_of(claims, {Source::kArgument, Source::kOperatorPolicy, Source::kPolicy});
-    if (source == Source::kPolicy) settings->overflow = overflow_in(claims.policy);
-    if (source == Source::kOperatorPolicy) {
-      settings->overflow = overflow_in(claims.operator_policy);
-    }
-    return source;
-  }
-  if (key == kExpectedDiscardsKey)
-    return first_of(claims, {Source::kOperatorPolicy, Source::kPolicy});
-  // The queue is paused if its argument or either policy says so.
-  if (key == kPausedKey) {
-    settings->paused |= pauses_queues(claims.policy) || pauses_queues(claims.operator_policy);
-    return !claims.policy || pauses_queues(claims.operator_policy) ? Source::kOperatorPolicy
-                                                                   : Source::kPolicy;
-  }
-  // The plugin looks at the policy first.
-  if (key == kMessageDeduplication && claims.policy) {
-    settings->deduplicates = value_in(claims.policy, key)->boolean().value_or(false);
-    return Source::kPolicy;
-  }
-  const Source source =
-      first_of(claims, {Source::kArgument, Source::kOperatorPolicy, Source::kPolicy});
-  if (key == kDeadLetterExchange) {
-    take_string(key, source, claims, &settings->dead_letter_exchange);
-  } else if (key == kDeadLetterRoutingKey) {
-    take_string(key, source, claims, &settings->dead_letter_routing_key);
-  } else if (key == kGroupByKey) {
-    take_string(key, source, claims, &settings->group_by);
-  } else if (key == kRetryTypeKey && source != Source::kArgument) {
-    settings->retry_type = read_retry_type(*value_in(from(source, key, claims).policy, key));
-  } else if (key == kRetryBackoffKey && source != Source::kArgument) {
-    settings->retry_backoff = read_retry_backoff(*value_in(from(source, key, claims).policy, key));
-  } else if (key == kRequeueOrderKey) {
-    settings->has_strict_requeue_order =
-        string_in(from(source, key, claims).policy, key) == "strict";
-  } else if (key == kDeadLetterStrategy && source == Source::kPolicy) {
-    settings->dead_letter_strategy = string_in(claims.policy, key) == "at-least-once"
-                                         ? DeadLetterStrategy::kAtLeastOnce
-                                         : DeadLetterStrategy::kAtMostOnce;
-  }
+  const Setting& row = *find_policy_key(key);
+  const Setting::Precedence precedence = row.policy.precedence;
+  if (precedence == kLowest || precedence == kLowestAboveZero) return lowest(row, claims, settings);
+  const bool is_argument_first =
+      precedence == kArgumentFirst ||
+      (precedence == kPolicyFirstIfQuorum && settings->type != QueueType::kQuorum);
+  if (claims.argument && is_argument_first) return Source::kArgument;
+  Source source = first_of(claims, {Source::kOperatorPolicy, Source::kPolicy});
+  if (precedence == kAnyTrue && claims.policy && !turns_on(claims.operator_policy, key))
+    source = Source::kPolicy;
+  const auto value = value_in(from(source, key, claims).policy, key);
+  if (value && (precedence != kAnyTrue || value->boolean() == true)) row.store(*value, settings);
   return source;
 }
 
@@ -261,7 +150,7 @@ const EffectiveKey* EffectivePolicy::find(std::string_view name) const {
 
 const PolicyDefinition* EffectivePolicy::pausing_policy() const {
   const EffectiveKey* key = find(kPausedKey);
-  return key != nullptr && pauses_queues(key->policy) ? key->policy.get() : nullptr;
+  return key != nullptr && turns_on(key->policy, kPausedKey) ? key->policy.get() : nullptr;
 }
 
 DiscardReasons EffectivePolicy::expected_discards() const {
@@ -317,7 +206,7 @@ EffectiveExchange effective_exchange(const std::optional<std::string>& alternate
   result.alternate_exchange = alternate_argument;
   result.policy.policies = std::move(policies);
   ClaimsByKey claims;
-  add_claims(result.policy.policies, PolicyKey::kNoStreams, &Claims::policy, &claims);
+  add_claims(result.policy.policies, Setting::kNoStreams, &Claims::policy, &claims);
   if (alternate_argument) claims[kAlternateKey].argument = true;
   if (router_arguments.find("x-cache-persistence")) claims[kCachePersistenceKey].argument = true;
   for (const std::string_view key : kRouterKeys) {
@@ -327,7 +216,8 @@ EffectiveExchange effective_exchange(const std::optional<std::string>& alternate
   static_cast<void>(read_router_arguments(router_arguments, &result.router));
   for (const auto& [key, claim] : claims) {
     const Source source = first_of(claim, {Source::kArgument, Source::kPolicy});
-    if (key == kAlternateKey) take_string(key, source, claim, &result.alternate_exchange);
+    if (key == kAlternateKey && source == Source::kPolicy)
+      result.alternate_exchange = FieldTable(claim.policy->definition).get(key).string();
     result.policy.keys.push_back(from(source, key, claim));
     if (const auto& policy = result.policy.keys.back().policy) {
       set_router_key(key, *protocol::FieldTable(policy->definition).find(key), &result.router);

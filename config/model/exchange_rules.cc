@@ -4,9 +4,9 @@
 #include <limits>
 #include <utility>
 
-#include "config/model/policy_keys.h"
 #include "config/model/refusals.h"
 #include "config/model/router_settings.h"
+#include "config/model/setting_table.h"
 #include "protocol/base/words.h"
 #include "protocol/erlang_text.h"
 #include "protocol/mqtt/topics.h"
@@ -37,8 +37,9 @@ std::optional<AmqpError> check_history_length(FieldTable arguments) {
   const std::optional<FieldValue> value = arguments.find(kHistoryLength);
   const auto length = value ? value->integer() : std::nullopt;
   if (!value || (length && *length > 0)) return std::nullopt;
-  return precondition_error("Invalid argument " + erlang_text(*value) + ", '" +
-                            std::string(kHistoryLength) + "' must be a positive integer");
+  const std::string end = ", '" + std::string(kHistoryLength) + "' must be a positive integer";
+  return precondition_error("Invalid argument " + erlang_text(*value) + end,
+                            "Invalid argument " + readable_text(*value) + end);
 }
 
 // As the plugin reads numbers: integers of any width, and text.
@@ -152,8 +153,8 @@ std::optional<AmqpError> parse_binding_weight(std::string_view key, std::uint32_
   const bool negative = digits.starts_with('-');
   if (negative || digits.starts_with('+')) digits.remove_prefix(1);
   if (digits.empty() || digits.find_first_not_of("0123456789") != std::string_view::npos) {
-    return precondition_error("The binding key must be an integer: " +
-                              protocol::erlang_binary(key));
+    return precondition_error("The binding key must be an integer: " + protocol::erlang_binary(key),
+                              "The binding key must be an integer: " + readable_text({'S', key}));
   }
   std::uint32_t value = 0;
   const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), value);

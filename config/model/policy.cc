@@ -4,8 +4,8 @@
 #include <cctype>
 #include <utility>
 
-#include "config/model/policy_keys.h"
 #include "config/model/redelivery_keys.h"
+#include "config/model/setting_table.h"
 #include "protocol/erlang_text.h"
 
 namespace leveret::config {
@@ -49,12 +49,12 @@ PolicySet::Compiled PolicySet::compile(const PolicyDefinition& policy) {
   compiled.pattern = Pattern::compile(pattern, &error).value_or(Pattern());
   compiled.prefix = literal_prefix(policy.pattern);
   for (const FieldTable::Entry& entry : FieldTable(policy.definition)) {
-    const PolicyKey* key = find_policy_key(entry.name);
+    const Setting* key = find_policy_key(entry.name);
     if (key == nullptr) continue;
-    const std::uint8_t types = reached_types(*key, policy.apply_to);
-    compiled.for_classic |= (types & PolicyKey::kClassicOnly) != 0;
-    compiled.for_quorum |= (types & PolicyKey::kQuorumOnly) != 0;
-    compiled.for_streams |= (types & PolicyKey::kStreamOnly) != 0;
+    const std::uint8_t types = key->reached_types(policy.apply_to);
+    compiled.for_classic |= (types & Setting::kClassicOnly) != 0;
+    compiled.for_quorum |= (types & Setting::kQuorumOnly) != 0;
+    compiled.for_streams |= (types & Setting::kStreamOnly) != 0;
   }
   return compiled;
 }
@@ -159,30 +159,32 @@ AppliedPolicies PolicySet::match_operator(std::string_view vhost, PolicyTarget t
 }
 
 std::optional<std::string> validate_policy_definition(FieldTable definition, bool operator_policy) {
-  if (auto error = validate_policy_entries(definition, operator_policy)) return error;
+  if (auto error = validate_policy_entries(definition, operator_policy)) return error->term;
   if (!lacks_retry_min(definition)) return std::nullopt;
   return "delayed-retry-type needs delayed-retry-min, in milliseconds, in the same policy";
 }
 
-std::optional<std::string> validate_policy_entries(FieldTable definition, bool operator_policy) {
+std::optional<Complaint> validate_policy_entries(FieldTable definition, bool operator_policy) {
   std::vector<FieldTable::Entry> entries;
   for (const FieldTable::Entry& entry : definition) entries.push_back(entry);
-  if (entries.empty()) return "no policy provided";
+  if (entries.empty()) return Complaint{"no policy provided"};
   // RabbitMQ looks at the keys in their order, whatever the order of the definition.
   std::stable_sort(entries.begin(), entries.end(),
                    [](const auto& a, const auto& b) { return a.name < b.name; });
   std::string unknown;
   for (const FieldTable::Entry& entry : entries) {
-    const PolicyKey* key = find_policy_key(entry.name);
-    if (key == nullptr || (operator_policy && !key->operator_key)) {
+    const Setting* key = find_policy_key(entry.name);
+    if (key == nullptr || (operator_policy && !key->policy.is_for_operators)) {
       if (!unknown.empty()) unknown += ",";
       unknown += "{" + protocol::erlang_binary(entry.name) + "," + erlang_text(entry.value) + "}";
     } else if (!key->fits(entry.value)) {
-      return erlang_text(entry.value) + " is not a valid " + std::string(key->what);
+      const std::string end = " is not a valid " + std::string(key->policy.what);
+      return Complaint{erlang_text(entry.value) + end, readable_text(entry.value) + end};
     }
   }
   if (unknown.empty()) return std::nullopt;
-  return "[" + unknown + "] are not recognised policy settings";
+  return Complaint{"[" + unknown + "] are not recognised policy settings",
+                   "is not a key of this kind of policy"};
 }
 
 }  // namespace leveret::config

@@ -15,6 +15,7 @@
 #include "config/model/arguments.h"
 #include "config/model/definitions.h"
 #include "config/model/pattern.h"
+#include "config/model/setting_value.h"
 #include "protocol/field_table.h"
 
 namespace leveret::config {
@@ -94,7 +95,7 @@ class PolicySet {
 std::optional<std::string> validate_policy_definition(protocol::FieldTable definition,
                                                       bool operator_policy);
 // The same without the checks of one key against another, for a part of a definition.
-std::optional<std::string> validate_policy_entries(protocol::FieldTable definition,
-                                                   bool operator_policy);
+std::optional<Complaint> validate_policy_entries(protocol::FieldTable definition,
+                                                 bool operator_policy);
 
 }  // namespace leveret::config

@@ -1,10 +1,9 @@
 #include "config/model/redelivery_keys.h"
 
-#include <algorithm>
-#include <array>
 #include <cmath>
 #include <limits>
 
+#include "config/model/setting_table.h"
 #include "config/rule/parser.h"
 #include "config/rule/value.h"
 
@@ -19,26 +18,6 @@ std::string group_field_problem(std::string_view text) {
   if (parse_group_field(text)) return {};
   return "expected one field, such as routing_key, tenant (a header), properties.correlation_id or "
          "body.customer.id; a header name with a hyphen needs double quotes";
-}
-
-std::optional<RetryType> read_retry_type(const protocol::FieldValue& value) {
-  // In the order of RetryType.
-  constexpr auto kNames =
-      std::to_array<std::string_view>({"disabled", "all", "failed", "returned"});
-  const auto* found = std::find(kNames.begin(), kNames.end(), value.string());
-  if (found == kNames.end()) return std::nullopt;
-  return static_cast<RetryType>(found - kNames.begin());
-}
-
-std::optional<std::int64_t> read_retry_wait(const protocol::FieldValue& value) {
-  const auto ms = value.type == 'T' ? std::nullopt : value.integer();
-  return ms && *ms >= 0 && *ms <= kExpiryMaxMs ? ms : std::nullopt;
-}
-
-std::optional<RetryBackoff> read_retry_backoff(const protocol::FieldValue& value) {
-  if (value.string() == "linear") return RetryBackoff::kLinear;
-  if (value.string() == "exponential") return RetryBackoff::kExponential;
-  return std::nullopt;
 }
 
 std::optional<double> read_delivery_rate(const protocol::FieldValue& value) {
@@ -59,9 +38,9 @@ double delivery_bound(const protocol::FieldValue& value) {
 }
 
 bool lacks_retry_min(protocol::FieldTable definition) {
-  const auto type = read_retry_type(definition.get(kRetryTypeKey));
-  return type.value_or(RetryType::kDisabled) != RetryType::kDisabled &&
-         !read_retry_wait(definition.get(kRetryMinKey));
+  const protocol::FieldValue type = definition.get(kRetryTypeKey);
+  return find_policy_key(kRetryTypeKey)->fits(type) && type.payload != "disabled" &&
+         !find_policy_key(kRetryMinKey)->fits(definition.get(kRetryMinKey));
 }
 
 }  // namespace leveret::config

@@ -14,27 +14,17 @@
 // arguments and in policies. The functions have no state and do not throw.
 namespace leveret::config {
 
-inline constexpr std::string_view kGroupByKey = "group-by";
 inline constexpr std::string_view kGroupConcurrencyKey = "group-concurrency";
-inline constexpr std::string_view kDeliveryRateKey = "delivery-rate";
-inline constexpr std::string_view kRetryBackoffKey = "delayed-retry-backoff";
-inline constexpr std::string_view kRequeueOrderKey = "requeue-order";
 inline constexpr std::string_view kRetryTypeKey = "delayed-retry-type";
 inline constexpr std::string_view kRetryMinKey = "delayed-retry-min";
-inline constexpr std::string_view kRetryMaxKey = "delayed-retry-max";
 
 // Returns null if the text is not a single field of the rule language.
 std::shared_ptr<const rule::Field> parse_group_field(std::string_view text);
 // Says why the text is not a single field of the rule language. Empty if it is one.
 std::string group_field_problem(std::string_view text);
 
-// These return nothing for an invalid value.
-std::optional<RetryType> read_retry_type(const protocol::FieldValue& value);
-std::optional<RetryBackoff> read_retry_backoff(const protocol::FieldValue& value);
 // Any finite number above 0. It may be an AMQP decimal, as some clients have no other fractions.
 std::optional<double> read_delivery_rate(const protocol::FieldValue& value);
-// Milliseconds, from 0 to kExpiryMaxMs.
-std::optional<std::int64_t> read_retry_wait(const protocol::FieldValue& value);
 
 // Whether delayed retries are on, and their maximum leaves the wait room to grow.
 bool retry_waits_can_grow(const QueueSettings& settings);

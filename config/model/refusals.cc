@@ -63,6 +63,12 @@ AmqpError precondition_error(std::string_view text) {
   return make_error(ReplyCode::kPreconditionFailed, std::string(text));
 }
 
+AmqpError precondition_error(std::string_view text, std::string plain) {
+  AmqpError error = precondition_error(text);
+  error.plain = std::move(plain);
+  return error;
+}
+
 protocol::AmqpError delay_queue_error(std::string_view queue, std::string_view vhost) {
   return protocol::make_error(
       protocol::ReplyCode::kAccessRefused,

@@ -21,6 +21,8 @@ protocol::AmqpError default_exchange_error();
 // Names beginning with amq. belong to the broker.
 protocol::AmqpError reserved_name_error(std::string_view kind, std::string_view name);
 protocol::AmqpError precondition_error(std::string_view text);
+// See AmqpError::plain.
+protocol::AmqpError precondition_error(std::string_view text, std::string plain);
 // The queue belongs to an x-delayed-message exchange.
 protocol::AmqpError delay_queue_error(std::string_view queue, std::string_view vhost);
 

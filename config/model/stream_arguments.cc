@@ -6,10 +6,9 @@
 #include <map>
 #include <utility>
 
-#include "config/model/argument_rules.h"
-#include "config/model/policy_keys.h"
 #include "config/model/refusals.h"
 #include "config/model/router_binding.h"
+#include "config/model/setting_value.h"
 #include "config/rule/parser.h"
 #include "protocol/base/words.h"
 
@@ -37,8 +36,8 @@ Complaint read_stream_start(const protocol::FieldValue& value, StreamReading* ou
     out->start = Start::kAge;
     out->at = *age;
   } else {
-    return "{invalid_stream_offset_arg,{" + std::string(value.type_name()) + "," +
-           erlang_text(value) + "}}";
+    return {"{invalid_stream_offset_arg,{" + std::string(value.type_name()) + "," +
+            erlang_text(value) + "}}"};
   }
   return {};
 }
@@ -50,7 +49,7 @@ Complaint read_stream_filter(const protocol::FieldValue& value, StreamReading* o
     out->filter.emplace(item.payload);
   }
   if (out->filter.size() > 1000) return config::quoted("expected 1000 values at most");
-  return value.is_text() || value.array() ? "" : unacceptable_type(value);
+  return value.is_text() || value.array() ? Complaint() : unacceptable_type(value);
 }
 
 Complaint read_stream_argument(std::string_view name, const protocol::FieldValue& value,
@@ -59,12 +58,12 @@ Complaint read_stream_argument(std::string_view name, const protocol::FieldValue
   if (name == "x-stream-filter") return read_stream_filter(value, out);
   if (name == "x-stream-match-unfiltered") {
     out->match_unfiltered = value.boolean().value_or(false);
-    return value.boolean() ? "" : unacceptable_type(value);
+    return value.boolean() ? Complaint() : unacceptable_type(value);
   }
   if (name != kRuleArgument) return {};
   if (!value.is_text()) return unacceptable_type(value);
   Complaint complaint;
-  if (auto parsed = rule::parse(value.payload, &complaint))
+  if (auto parsed = rule::parse(value.payload, &complaint.term))
     out->rule = std::make_shared<rule::Expression>(std::move(*parsed));
   return complaint;
 }
@@ -90,7 +89,7 @@ std::optional<protocol::AmqpError> parse_stream_reading(const ObjectName& stream
     if (complaint.empty() && name != "x-priority" && name != "x-cancel-on-ha-failover") continue;
     return precondition_error(
         "invalid arg '" + std::string(name) + "' for " + stream_in_words(stream) +
-        (complaint.empty() ? " of queue type rabbit_stream_queue" : ": " + complaint));
+        (complaint.empty() ? " of queue type rabbit_stream_queue" : ": " + complaint.term));
   }
   return std::nullopt;
 }
@@ -105,7 +104,7 @@ std::optional<protocol::AmqpError> parse_consumer_rule(
   *out = std::move(reading.rule);
   if (complaint.empty()) return std::nullopt;
   return precondition_error("invalid arg 'x-rule' for " + stream_in_words(queue) + ": " +
-                            complaint);
+                            complaint.term);
 }
 
 protocol::AmqpError not_for_streams(const ObjectName& stream, std::string_view what) {

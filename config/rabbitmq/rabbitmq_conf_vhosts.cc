@@ -84,7 +84,7 @@ VhostDefaults::ForPolicy read_default_policy(ConfGroup& group) {
     std::ranges::replace(key, '_', '-');
     const std::string entry = protocol::FieldTableBuilder().int64(key, number).take();
     if (const auto error = validate_policy_entries(protocol::FieldTable(entry), true))
-      value->fail(*error);
+      value->fail(error->plain);
     policy.definition += entry;
   }
   return {group.vhosts("vhost_pattern"), std::move(policy)};

@@ -11,7 +11,7 @@
 #include "config/model/link_sections.h"
 #include "config/model/links_stopped.h"
 #include "config/model/password.h"
-#include "config/model/policy_keys.h"
+#include "config/model/setting_table.h"
 #include "config/yaml/yaml_loader.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/spelling.h"
@@ -376,8 +376,8 @@ bool RabbitmqItems::adopt_policy(YamlNode* policy) {
   if (definition == nullptr || definition->kind != YamlNode::Kind::kMap) return true;
   const std::string name = text_of(policy, "name");
   std::erase_if(definition->entries, [&](const YamlEntry& entry) {
-    const PolicyKey* key = find_policy_key(entry.key);
-    if (key != nullptr && !key->what.empty()) return false;
+    const Setting* key = find_policy_key(entry.key);
+    if (key != nullptr && !key->policy.what.empty()) return false;
     note_(entry.place, key == nullptr ? Loss::kUnsupported : Loss::kHarmless,
           "'" + entry.key + "' of policy '" + name + "' has no effect here" +
               (key == nullptr ? " and is left out" : ""));

@@ -3,7 +3,6 @@
 #include <cstddef>
 #include <utility>
 
-#include "config/yaml/plain_errors.h"
 #include "config/yaml/yaml_loader.h"
 
 namespace leveret::config {
@@ -45,7 +44,7 @@ void ConfigCheck::record(const std::string& error) {
   if (!places_.insert(place).second || places_.size() > kErrorsShownMax) return;
   const auto cause = placeholder_errors_.find(place);
   if (!errors_.empty()) errors_ += '\n';
-  errors_ += cause == placeholder_errors_.end() ? without_erlang_terms(error) : cause->second;
+  errors_ += cause == placeholder_errors_.end() ? error : cause->second;
 }
 
 void ConfigCheck::without_recording(const std::function<void()>& read) {

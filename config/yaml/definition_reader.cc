@@ -6,14 +6,13 @@
 #include <string_view>
 #include <utility>
 
-#include "config/model/argument_rules.h"
 #include "config/model/arguments.h"
 #include "config/model/exchange_rules.h"
 #include "config/model/federation_settings.h"
 #include "config/model/policy.h"
-#include "config/model/policy_keys.h"
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
+#include "config/model/setting_table.h"
 #include "config/yaml/config_check.h"
 #include "config/yaml/yaml_keys.h"
 #include "config/yaml/yaml_users.h"
@@ -35,6 +34,7 @@ bool is_exchange_type(std::string_view type) {
 
 // The part of a reply text after "PRECONDITION_FAILED - ".
 std::string explanation(const protocol::AmqpError& error) {
+  if (!error.plain.empty()) return error.plain;
   const std::size_t dash = error.text.find(" - ");
   return dash == std::string::npos ? error.text : error.text.substr(dash + 3);
 }
@@ -197,10 +197,11 @@ PolicyDefinition DefinitionReader::read_policy(const YamlValue& item, bool of_op
   for (const auto& [name, value] : definition.entries()) {
     const std::string entry = value.table_entry(name);
     const auto error = validate_policy_entries(protocol::FieldTable(entry), of_operator);
-    const PolicyKey* key = find_policy_key(name);
+    const Setting* key = find_policy_key(name);
     // A tolerated entry stays, so that the policy matches the same queues as before.
-    if (error && !(key != nullptr && key->was_unchecked && tolerates(value, *error)))
-      ConfigCheck::attempt([&] { value.fail(*error + "; expected another key or value"); });
+    if (error &&
+        !(key != nullptr && key->has(Setting::kKeyWasIgnored) && tolerates(value, error->plain)))
+      ConfigCheck::attempt([&] { value.fail(error->plain + "; expected another key or value"); });
     policy.definition += entry;
   }
   if (policy.definition.empty()) definition.fail("no policy provided; expected keys and values");
@@ -275,9 +276,9 @@ bool DefinitionReader::drop_invalid_argument(const YamlFields& fields,
   bool dropped = false;
   for (const auto& [name, value] : arguments->entries()) {
     if (!protocol::FieldTable(queue->arguments).find(name)) continue;
-    const ArgumentRule* rule = find_queue_argument_rule(name);
-    if (rule != nullptr && rule->was_ignored && problem.starts_with("invalid arg '" + name + "'") &&
-        tolerates(value, problem)) {
+    const Setting* rule = find_queue_argument(name);
+    if (rule != nullptr && rule->has(Setting::kArgumentWasIgnored) &&
+        problem.starts_with("invalid arg '" + name + "'") && tolerates(value, problem)) {
       dropped = true;
     } else {
       kept += value.table_entry(name);

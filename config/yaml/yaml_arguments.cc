@@ -7,8 +7,7 @@
 #include <string_view>
 #include <unordered_set>
 
-#include "config/model/argument_rules.h"
-#include "config/model/policy_keys.h"
+#include "config/model/setting_table.h"
 #include "config/yaml/config_check.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_reader.h"
@@ -20,16 +19,13 @@ namespace leveret::config {
 
 namespace {
 
-enum class Form : std::uint8_t {
-  kMilliseconds,
-  kBytes,
-  kCount,
-  kNumber,
-  kSwitch,
-  kWord,
-  kName,
-  kRule
-};
+using Form = ValueRule::Form;
+
+// The valid values of the arguments of exchanges and bindings that have the form kWord.
+constexpr std::string_view kWords[] = {
+    "direct", "fanout", "topic", "headers", "correlation_id", "message_id", "timestamp",
+    "memory", "disk",   "all",   "any",     "all-with-x",     "any-with-x", "first",
+    "last",   "latest", "share", "reject"};
 
 struct Known {
   std::string_view name;
@@ -37,41 +33,9 @@ struct Known {
   // Earlier releases accepted any value, so the checks of arguments and policies judge an invalid
   // one.
   bool was_ignored = false;
+  std::span<const std::string_view> words = kWords;
 };
 
-// The keys of queue policies. As queue arguments they have the prefix x-.
-constexpr auto kQueueKeys = std::to_array<Known>({
-    {"expires", Form::kMilliseconds},
-    {"message-ttl", Form::kMilliseconds},
-    {"consumer-timeout", Form::kMilliseconds},
-    {"max-length", Form::kCount},
-    {"max-length-bytes", Form::kBytes},
-    {"max-in-memory-length", Form::kCount},
-    {"max-in-memory-bytes", Form::kBytes},
-    {"max-age", Form::kName},
-    {"stream-max-segment-size-bytes", Form::kBytes},
-    {"max-priority", Form::kCount},
-    {"delivery-limit", Form::kCount},
-    {"quorum-initial-group-size", Form::kCount},
-    {"queue-version", Form::kCount},
-    {"single-active-consumer", Form::kSwitch},
-    {"message-deduplication", Form::kSwitch},
-    {"overflow", Form::kWord},
-    {"queue-mode", Form::kWord},
-    {"queue-type", Form::kWord},
-    {"queue-leader-locator", Form::kWord},
-    {"dead-letter-strategy", Form::kWord},
-    {"dead-letter-exchange", Form::kName},
-    {"dead-letter-routing-key", Form::kName},
-    {"group-by", Form::kRule},
-    {"group-concurrency", Form::kCount, true},
-    {"delivery-rate", Form::kNumber, true},
-    {"delayed-retry-backoff", Form::kWord},
-    {"delayed-retry-type", Form::kWord},
-    {"delayed-retry-min", Form::kMilliseconds, true},
-    {"delayed-retry-max", Form::kMilliseconds, true},
-    {"paused", Form::kSwitch, true},
-});
 constexpr auto kExchangeKeys = std::to_array<Known>({
     {"alternate-exchange", Form::kName},
     {"hash-header", Form::kName},
@@ -92,50 +56,16 @@ constexpr auto kExchangeKeys = std::to_array<Known>({
 constexpr auto kBindingKeys = std::to_array<Known>({{"x-match", Form::kWord}});
 // The arguments of bindings that have a rule.
 constexpr auto kRuleKeys =
-    std::to_array<Known>({{"x-rule", Form::kRule}, {"x-priority", Form::kCount}});
-// The valid values of all keys that have the form kWord.
-constexpr auto kWords = std::to_array<std::string_view>({"drop-head",
-                                                         "reject-publish",
-                                                         "reject-publish-dlx",
-                                                         "default",
-                                                         "lazy",
-                                                         "classic",
-                                                         "quorum",
-                                                         "stream",
-                                                         "client-local",
-                                                         "balanced",
-                                                         "random",
-                                                         "least-leaders",
-                                                         "at-most-once",
-                                                         "at-least-once",
-                                                         "disabled",
-                                                         "failed",
-                                                         "returned",
-                                                         "linear",
-                                                         "exponential",
-                                                         "direct",
-                                                         "fanout",
-                                                         "topic",
-                                                         "headers",
-                                                         "correlation_id",
-                                                         "message_id",
-                                                         "timestamp",
-                                                         "memory",
-                                                         "disk",
-                                                         "all",
-                                                         "any",
-                                                         "all-with-x",
-                                                         "any-with-x",
-                                                         "first",
-                                                         "last",
-                                                         "latest",
-                                                         "share",
-                                                         "reject"});
+    std::to_array<Known>({{"x-rule", Form::kField}, {"x-priority", Form::kCount}});
 
 const Known* find_known(std::string_view name, std::span<const Known> keys) {
   const auto found =
       std::find_if(keys.begin(), keys.end(), [&](const Known& key) { return key.name == name; });
   return found == keys.end() ? nullptr : &*found;
+}
+
+Known known_from(const Setting& row) {
+  return {row.key(), row.value.form, row.has(Setting::kArgumentWasIgnored), row.value.words};
 }
 
 YamlNode* find_value(YamlNode* node, std::string_view key) {
@@ -159,16 +89,19 @@ void rewrite(const Known& known, const YamlValue& value, YamlNode* node) {
   std::optional<std::string> result;
   const char* expected = "";
   switch (known.form) {
+    case Form::kAny:
+      return;
+    case Form::kInterval:
     case Form::kName:
       // A number such as 404 may be a name. `false` stays a boolean, and is refused later.
       if (node->text.find_first_of("0123456789") != std::string::npos) node->plain = false;
       return;
-    case Form::kRule:
+    case Form::kField:
       node->plain = false;
       return;
     case Form::kWord:
-      for (const std::string_view word : kWords) {
-        if (same_spelling(node->text, word)) node->text = word;
+      for (const std::string_view word : known.words) {
+        if (!word.empty() && same_spelling(node->text, word)) node->text = word;
       }
       return;
     case Form::kSwitch:
@@ -185,7 +118,7 @@ void rewrite(const Known& known, const YamlValue& value, YamlNode* node) {
       if (const auto bytes = parse_size(node->text)) result = std::to_string(*bytes);
       expected = "bytes, or a size such as 128MiB";
       break;
-    case Form::kNumber:
+    case Form::kRate:
       // A number in quotes counts too.
       result = node->text;
       break;
@@ -205,12 +138,8 @@ class ArgumentReader {
  public:
   ArgumentReader(const std::string& file, std::vector<std::string>* notices)
       : file_(file), notices_(notices) {
-    for (const ArgumentRule& rule : queue_argument_rules()) queue_names_.push_back(rule.name);
-    for (const auto& keys :
-         {std::span<const Known>(kQueueKeys), std::span<const Known>(kExchangeKeys)}) {
-      for (const Known& key : keys) {
-        if (find_policy_key(key.name) != nullptr) policy_names_.push_back(key.name);
-      }
+    for (const Setting& row : all_settings()) {
+      if (!row.policy.what.empty()) policy_names_.push_back(row.key());
     }
   }
 
@@ -237,8 +166,10 @@ class ArgumentReader {
 
   void read_queue(YamlNode* arguments, const std::string& path) {
     for (YamlEntry& entry : arguments->entries) {
-      const std::string_view name = entry.key;
-      if (name.starts_with("x-")) apply(find_known(name.substr(2), kQueueKeys), &entry, path);
+      if (const Setting* row = find_queue_argument(entry.key)) {
+        const Known known = known_from(*row);
+        apply(&known, &entry, path);
+      }
       check_spelling(entry, path, queue_names_);
     }
   }
@@ -262,18 +193,17 @@ class ArgumentReader {
   void read_policy(YamlNode* definition, const std::string& path) {
     for (YamlEntry& entry : definition->entries) {
       if (find_policy_key(entry.key) == nullptr) normalize_policy_key(&entry, path);
-      // This is the only key that has the prefix x- in a policy too.
-      std::string_view name = entry.key;
-      if (name == kMessageDeduplication) name.remove_prefix(2);
-      const Known* known = find_known(name, kQueueKeys);
-      if (known == nullptr) known = find_known(name, kExchangeKeys);
+      const Setting* row = find_policy_key(entry.key);
+      if (row == nullptr) continue;
+      const Known* of_exchange = find_known(entry.key, kExchangeKeys);
+      const Known known = of_exchange != nullptr ? *of_exchange : known_from(*row);
       // A wrong value that needs no hint about units gets RabbitMQ's own error text later.
-      if (known == nullptr || known->form == Form::kName) continue;
-      if (known->form == Form::kCount && !entry.value.secret && !parse_integer(entry.value.text) &&
+      if (known.form == Form::kName || known.form == Form::kInterval) continue;
+      if (known.form == Form::kCount && !entry.value.secret && !parse_integer(entry.value.text) &&
           without_comma(entry.value.text).empty()) {
         continue;
       }
-      apply(known, &entry, path);
+      apply(&known, &entry, path);
     }
   }
 
@@ -318,7 +248,7 @@ class ArgumentReader {
 
   const std::string& file_;
   std::vector<std::string>* const notices_;
-  std::vector<std::string_view> queue_names_;
+  std::vector<std::string_view> queue_names_ = queue_argument_names();
   std::vector<std::string_view> exchange_names_ = exchange_argument_names();
   std::vector<std::string_view> policy_names_;
   std::unordered_set<std::string> seen_;

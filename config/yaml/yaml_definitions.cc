@@ -11,7 +11,6 @@
 #include "config/rabbitmq/rabbitmq_definitions.h"
 #include "config/yaml/config_check.h"
 #include "config/yaml/definition_reader.h"
-#include "config/yaml/plain_errors.h"
 #include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_users.h"
 
@@ -76,9 +75,8 @@ class DefinitionsReader final : private DefinitionReader {
             invalid_.emplace(section, name->text);
         }
       } catch (const ConfigError& error) {
-        const std::string text = without_erlang_terms(error.what());
-        if (!item.node().foreign) throw ConfigError(text);
-        notices_->push_back(text + "; it is left out");
+        if (!item.node().foreign) throw;
+        notices_->push_back(std::string(error.what()) + "; it is left out");
       }
     }
   }
@@ -104,9 +102,8 @@ class DefinitionsReader final : private DefinitionReader {
   }
   bool tolerates(const YamlValue& value, const std::string& problem) const override {
     // The problem may repeat the value, which may be a secret.
-    notices_->push_back(value.located(
-        (value.node().secret ? "the value is invalid" : without_erlang_terms(problem)) +
-        "; it has no effect until you correct it"));
+    notices_->push_back(value.located((value.node().secret ? "the value is invalid" : problem) +
+                                      "; it has no effect until you correct it"));
     return true;
   }
 

@@ -1,5 +1,7 @@
 #include "exchange/types/headers.h"
 
+#include "config/model/refusals.h"
+#include "config/model/setting_value.h"
 #include "exchange/match_context.h"
 #include "protocol/erlang_text.h"
 
@@ -42,9 +44,10 @@ std::optional<protocol::AmqpError> validate_headers_binding(const protocol::Fiel
                                     " (value " + value->to_text() + "); expected longstr");
   }
   if (is_match_kind(*text)) return std::nullopt;
-  return protocol::make_error(protocol::ReplyCode::kPreconditionFailed,
-                              "Invalid x-match field value " + protocol::erlang_binary(*text) +
-                                  "; expected all, any, all-with-x, or any-with-x");
+  const std::string start = "Invalid x-match field value ";
+  const std::string end = "; expected all, any, all-with-x, or any-with-x";
+  return config::precondition_error(start + protocol::erlang_binary(*text) + end,
+                                    start + config::readable_text({'S', *text}) + end);
 }
 
 std::unique_ptr<Matcher> HeadersMatcher::clone() const {

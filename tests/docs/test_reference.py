@@ -2,6 +2,7 @@
 
 Each test also checks how many names it has found, so that it fails if the sources change their form.
 """
+import json
 import re
 import subprocess
 from functools import cache
@@ -38,10 +39,27 @@ def first_strings(name):
     return strings_in(" ".join(re.findall(r'\{("[^"]+"|k[A-Z]\w+),', table(name))))
 
 
-def yaml_key_groups():
-    """The keys of each YAML mapping. The reader refuses a key that is not in such a list."""
-    lists = re.findall(r"YamlKey k\w+\[\] = \{(.*?)\};", read("config/yaml/yaml_keys.h"), re.S)
-    return [set(re.findall(r'"([^"]+)"', code)) for code in (*lists, table("kLogAreas"))]
+@cache
+def schema():
+    return json.loads(subprocess.check_output([binary(), "--config-schema"], timeout=60))
+
+
+def mappings_of(key):
+    return [form for form in key.get("anyOf", []) if "properties" in form]
+
+
+def schema_keys(*path):
+    mapping = schema()
+    for name in path:
+        mapping = mappings_of(mapping["properties"][name])[0]
+    return set(mapping["properties"])
+
+
+def yaml_key_groups(mapping=None):
+    """The keys of each YAML mapping. The schema is made from the tables that the loader follows."""
+    keys = (mapping or schema())["properties"]
+    inner = [form for name, key in keys.items() if name not in ("arguments", "definition") for form in mappings_of(key)]
+    return [set(keys), *(group for form in inner for group in yaml_key_groups(form))]
 
 
 def shovel_keys():
@@ -121,13 +139,13 @@ def test_every_exchange_and_binding_argument_has_a_row():
 
 
 def test_every_queue_argument_has_a_row():
-    arguments = set(first_strings("kRules"))
+    arguments = schema_keys("queues", "arguments")
     assert len(arguments) >= 27
     assert arguments - row_names(read(QUEUES)) - row_names(read("docs/streams.md")) == set()
 
 
 def test_every_policy_key_has_a_row():
-    keys = {*first_strings("kPolicyKeys"), *strings_in(table("kRouterKeys"))}
+    keys = schema_keys("policies", "definition")
     assert len(keys) >= 44
     assert keys - row_names(read(QUEUES)) == set()
 

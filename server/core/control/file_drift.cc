@@ -7,9 +7,8 @@
 #include <set>
 #include <utility>
 
-#include "config/model/argument_rules.h"
 #include "config/model/exchange_types.h"
-#include "config/model/policy_keys.h"
+#include "config/model/setting_table.h"
 #include "exchange/content/subscription.h"
 #include "exchange/types/delayed.h"
 #include "server/core/control/apply.h"
@@ -60,12 +59,11 @@ std::string arguments_from_file(const Vhost& vhost, const QueueRecord& record,
 
 // A running queue can follow whatever a policy can set. Unknown arguments have no effect.
 bool can_change_argument(const QueueRecord& record, std::string_view key) {
-  const config::ArgumentRule* rule = config::find_queue_argument_rule(key);
+  const config::Setting* rule = config::find_queue_argument(key);
   if (rule == nullptr) return key != config::kQueueType;
   const config::QueueType type = record.from_arguments->type;
-  if (!knows(*rule, type) || (record.is_legacy && was_refused(*rule, type))) return false;
-  return config::find_policy_key(key) != nullptr ||
-         config::find_policy_key(key.substr(2)) != nullptr;
+  if (!rule->is_known_to(type) || (record.is_legacy && rule->was_refused_by(type))) return false;
+  return rule->is_policy_key();
 }
 
 std::optional<Drift> drift_of(const Control& control, const config::QueueDefinition& queue) {

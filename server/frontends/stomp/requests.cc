@@ -4,8 +4,8 @@
 #include <array>
 #include <charconv>
 
-#include "config/model/argument_rules.h"
 #include "config/model/router_binding.h"
+#include "config/model/setting_table.h"
 #include "config/rabbitmq/subscription_queues.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/crypto.h"
@@ -19,10 +19,6 @@ namespace {
 constexpr std::string_view kSubscriptionQueuePrefix = "stomp-subscription-";
 constexpr std::string_view kConsumerTimeoutHeader = "x-consumer-timeout";
 
-// These stay text even if they look like a number.
-constexpr auto kTextArguments = std::to_array<std::string_view>(
-    {"x-dead-letter-exchange", "x-dead-letter-routing-key", "x-stream-key-header", "x-group-by"});
-
 std::optional<double> read_fraction(std::string_view text) {
   double number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -33,11 +29,14 @@ std::optional<double> read_fraction(std::string_view text) {
 // Headers have no types. If the guess is wrong, the broker's check of the argument says so.
 void add_typed_argument(const wire::Header& header, protocol::FieldTableBuilder* arguments) {
   const auto [name, value] = header;
-  const bool is_text = has_word(kTextArguments, name);
+  using Form = config::ValueRule::Form;
+  const config::Setting* row = config::find_queue_argument(name);
+  const Form form = row == nullptr ? Form::kAny : row->value.form;
+  const bool is_text = form == Form::kName || form == Form::kField;
   const bool is_true = value == "true" || value == "True";
   if (const auto number = whole_number<std::int64_t>(value); number && !is_text) {
     arguments->int64(name, *number);
-  } else if (const auto rate = read_fraction(value); rate && name == "x-delivery-rate") {
+  } else if (const auto rate = read_fraction(value); rate && form == Form::kRate) {
     arguments->real(name, *rate);
   } else if (!is_text && (is_true || value == "false" || value == "False")) {
     arguments->boolean(name, is_true);
@@ -53,7 +52,7 @@ wire::MaybeError read_queue_headers(const wire::Frame& frame, QueueRequest* out)
     out->is_specific |=
         header.name == "durable" || header.name == "auto-delete" || header.name == "exclusive";
     if (!header.name.starts_with("x-") || header.name == kConsumerTimeoutHeader ||
-        config::find_queue_argument_rule(header.name) == nullptr)
+        config::find_queue_argument(header.name) == nullptr)
       continue;
     out->is_specific = true;
     add_typed_argument(header, &arguments);

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "config/model/policy_keys.h"
 #include "config/model/redelivery_keys.h"
+#include "config/model/setting_table.h"
 #include "server/management/api/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 
@@ -37,8 +37,9 @@ std::map<std::string_view, protocol::FieldValue> merged_keys(
     const auto bound = [](const protocol::FieldValue& of) {
       return static_cast<std::uint64_t>(of.integer().value_or(-1));
     };
+    const config::Setting* row = config::find_policy_key(key);
     const bool limits_delivery =
-        key == config::kDeliveryRateKey || key == config::kGroupConcurrencyKey;
+        row != nullptr && row->policy.precedence == config::Setting::Precedence::kLowestAboveZero;
     if (limits_delivery ? config::delivery_bound(value) <= config::delivery_bound(keys[key])
                         : bound(value) <= bound(keys[key]))
       keys[key] = value;
@@ -97,24 +98,30 @@ void write_policies(JsonWriter& out, const config::EffectivePolicy& policy) {
 void write_settings(JsonWriter& out, const config::EffectivePolicy& policy,
                     protocol::FieldTable arguments) {
   // No policy can set these arguments, so they are always in effect.
-  constexpr auto kOwnArguments = std::to_array<std::string_view>(
-      {"x-queue-type", "x-max-priority", "x-single-active-consumer", "x-delayed-type",
-       "x-recent-history-length", "x-cache-size", "x-cache-ttl", "hash-header", "hash-property",
-       "x-stream-key-ttl", "x-stream-key-header", "x-paused"});
+  constexpr auto kOwnArguments =
+      std::to_array<std::string_view>({"x-delayed-type", "x-recent-history-length", "x-cache-size",
+                                       "x-cache-ttl", "hash-header", "hash-property"});
+  const auto is_own = [&](std::string_view name) {
+    const config::Setting* row = config::find_queue_argument(name);
+    if (row == nullptr) return has_word(kOwnArguments, name);
+    return row->field.store != nullptr &&
+           (!row->is_policy_key() ||
+            row->policy.precedence == config::Setting::Precedence::kAnyTrue);
+  };
   const auto write_all = [&](protocol::FieldTable table, const char* source,
                              const config::PolicyDefinition* from) {
     for (const auto& entry : table) {
       const config::EffectiveKey* key = policy.find(entry.name);
       if (key == nullptr && entry.name.starts_with("x-")) key = policy.find(entry.name.substr(2));
-      const config::PolicyKey* known =
-          key == nullptr ? nullptr : config::find_policy_key(key->name);
+      const config::Setting* known = key == nullptr ? nullptr : config::find_policy_key(key->name);
       out.object([&] {
         out.field("key", key == nullptr ? entry.name : key->name)
             .field("value", entry.value)
             .field("source", source);
         if (from != nullptr) out.field("policy", from->name);
-        out.field("in_force", known == nullptr ? has_word(kOwnArguments, entry.name)
-                                               : key->policy.get() == from && !known->what.empty());
+        out.field("in_force", known == nullptr
+                                  ? is_own(entry.name)
+                                  : key->policy.get() == from && !known->policy.what.empty());
       });
     }
   };

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "config/model/arguments.h"
-#include "config/model/policy_keys.h"
+#include "config/model/setting_table.h"
 #include "exchange/types/delayed.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/shapes.h"

@@ -11,7 +11,7 @@
 #include "config/model/links_stopped.h"
 #include "config/model/password.h"
 #include "config/model/pattern.h"
-#include "config/model/policy_keys.h"
+#include "config/model/setting_table.h"
 #include "config/model/uri_options.h"
 #include "protocol/base/words.h"
 #include "server/core/durability/lost_and_found.h"
@@ -128,10 +128,10 @@ void add_reload_findings(std::vector<Finding>& all, const BrokerContext& node) {
 std::string_view skipped_policy_key(const config::PolicyDefinition& policy,
                                     const QueueRecord& queue) {
   for (const auto& entry : protocol::FieldTable(policy.definition)) {
-    const config::PolicyKey* key = config::find_policy_key(entry.name);
-    if (key != nullptr && key->types == config::PolicyKey::kClassicIfNamed &&
-        queue.policy.find(key->name) == nullptr)
-      return key->name;
+    const config::Setting* key = config::find_policy_key(entry.name);
+    if (key != nullptr && key->policy.types == config::Setting::kClassicIfNamed &&
+        queue.policy.find(key->key()) == nullptr)
+      return key->key();
   }
   return {};
 }

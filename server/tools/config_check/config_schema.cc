@@ -6,8 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "config/model/argument_rules.h"
-#include "config/model/policy_keys.h"
+#include "config/model/setting_table.h"
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_keys.h"
 #include "server/runtime/json/writer.h"
@@ -111,11 +110,11 @@ class ConfigSchemaWriter {
                    spellings_pattern(key.choices));
     }
     if (has(Key::kQueueArguments))
-      write_arguments(names_in(config::queue_argument_rules()), /*is_closed=*/false);
+      write_arguments(config::queue_argument_names(), /*is_closed=*/false);
     if (has(Key::kExchangeArguments))
       write_arguments(config::exchange_argument_names(), /*is_closed=*/false);
     if (has(Key::kPolicyDefinition))
-      write_arguments(names_in(config::all_policy_keys()), /*is_closed=*/true);
+      write_arguments(config::policy_key_names(), /*is_closed=*/true);
   }
 
   // A string must match the pattern, or contain a variable.
@@ -131,13 +130,6 @@ class ConfigSchemaWriter {
       });
       if (is_closed) refuse_other_keys(spellings_pattern(names));
     });
-  }
-
-  template <typename Row>
-  static Names names_in(std::span<const Row> table) {
-    Names names;
-    for (const Row& row : table) names.push_back(row.name);
-    return names;
   }
 
   JsonWriter& out_;

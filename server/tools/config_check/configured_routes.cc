@@ -6,7 +6,6 @@
 #include <memory>
 #include <stdexcept>
 
-#include "config/yaml/plain_errors.h"
 #include "exchange/content/subscription.h"
 #include "exchange/extra_keys.h"
 #include "exchange/types/delayed.h"
@@ -90,15 +89,14 @@ void ConfiguredRoutes::add_binding(const config::BindingDefinition& definition) 
   const auto refuse = [&](const std::string& reason) {
     refusals_.push_back(
         fmt::format("the broker would leave out the binding from '{}' to '{}' in vhost '{}': {}",
-                    binding.source, binding.destination, definition.vhost,
-                    config::without_erlang_terms(reason)));
+                    binding.source, binding.destination, definition.vhost, reason));
   };
   const ExchangeRecord* source = vhost.find_exchange(binding.source);
   // The loader has checked all other sources.
   if (source == nullptr) return refuse("event_exchange is not turned on there");
   auto error = exchange::RouteBuilder::validate(routing_type(source->spec), binding);
   if (!error) error = exchange::check_conflict(vhost.routes, source->spec, binding);
-  if (error) return refuse(error->text);
+  if (error) return refuse(error->plain.empty() ? error->text : error->plain);
   vhost.routes.bind(binding);
 }
 

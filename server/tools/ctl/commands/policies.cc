@@ -2,8 +2,7 @@
 #include <fmt/format.h>
 #include <utility>
 
-#include "config/model/argument_rules.h"
-#include "config/model/policy_keys.h"
+#include "config/model/setting_table.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
@@ -28,11 +27,9 @@ std::string policy_path(const Invocation& call) {
 
 // One line for each key of the definition that looks like a misspelt policy key.
 std::string policy_key_suggestions(const JsonFields& definition) {
-  // The keys that have an effect are named after queue arguments, except for this one.
-  std::vector<std::string> keys{"alternate-exchange"};
-  for (const config::ArgumentRule& rule : config::queue_argument_rules()) {
-    const std::string_view key = split_at(rule.name, '-').second;
-    if (config::find_policy_key(key) != nullptr) keys.emplace_back(key);
+  std::vector<std::string> keys;
+  for (const config::Setting& row : config::all_settings()) {
+    if (!row.policy.what.empty()) keys.emplace_back(row.key());
   }
   std::string lines;
   for (const auto& [key, value] : definition.all()) {

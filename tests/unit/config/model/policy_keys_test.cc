@@ -1,11 +1,10 @@
-#include "config/model/policy_keys.h"
-
 #include <gtest/gtest.h>
 #include <initializer_list>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "config/model/setting_table.h"
 #include "config/yaml/yaml_loader.h"
 
 namespace leveret::config::policy_keys_test {
@@ -126,7 +125,7 @@ TEST(PolicyKeys, OperatorsHaveFewer) {
   std::set<std::string> all = kUnchecked;
   for (const Rule& rule : kRules) all.insert(rule.key);
   for (const std::string& key : all) {
-    EXPECT_EQ(find_policy_key(key)->operator_key, for_operators.contains(key)) << key;
+    EXPECT_EQ(find_policy_key(key)->policy.is_for_operators, for_operators.contains(key)) << key;
   }
 }
 

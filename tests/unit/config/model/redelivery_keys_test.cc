@@ -186,7 +186,7 @@ TEST(RedeliveryKeys, AStoredQueueOpensWithoutTheLimitsThatADeclarationWouldRefus
 TEST(RedeliveryKeys, NewPoliciesAreChecked) {
   const std::string type = FieldTableBuilder().string(kRetryTypeKey, "all").take();
   const std::string min = FieldTableBuilder().int32(kRetryMinKey, 1).take();
-  const std::string negative = FieldTableBuilder().int32(kRetryMaxKey, -1).take();
+  const std::string negative = FieldTableBuilder().int32("delayed-retry-max", -1).take();
   EXPECT_TRUE(validate_policy_definition(FieldTable(type), false));
   EXPECT_TRUE(validate_policy_definition(FieldTable(negative), false));
   EXPECT_FALSE(validate_policy_definition(FieldTable(type + min), false));
