@@ -57,7 +57,7 @@ struct SignOnSettings {
   std::string authorization_url, token_url;
   std::string client_id;
   std::string client_secret;  // empty: a public client
-  std::string scopes;
+  std::string scopes = "openid";
 
   bool operator==(const SignOnSettings&) const = default;
 };

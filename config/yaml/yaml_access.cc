@@ -8,14 +8,14 @@
 #include <string_view>
 #include <vector>
 
-#include "config/yaml/yaml_keys.h"
+#include "config/yaml/yaml_rows.h"
 #include "config/yaml/yaml_settings.h"
 #include "protocol/base/url.h"
 #include "protocol/base/words.h"
 
 // The sections `tls` and `auth`.
 
-namespace leveret::config {
+namespace leveret::config::yaml_keys {
 namespace {
 
 // Resolves a path relative to the configuration file. Returns an empty text if the key is missing.
@@ -74,40 +74,83 @@ std::string read_proxy_url(const YamlValue& value) {
   return value.text();
 }
 
-HttpAuthSettings read_http_auth(const YamlValue& value) {
-  const YamlFields fields(value, yaml_keys::kHttpAuth);
-  HttpAuthSettings result;
-  result.user_url = read_http_url(fields.require("user_path"));
-  result.vhost_url = read_http_url(fields.require("vhost_path"));
-  result.resource_url = read_http_url(fields.require("resource_path"));
-  if (const auto topic = fields.find("topic_path")) result.topic_url = read_http_url(*topic);
-  if (const auto method = fields.find("method"))
-    result.post = method->choice(yaml_keys::kHttpMethods) == 1;
-  result.ca_file = path_from_config(fields.find("ca"));
-  if (const auto timeout = fields.find("timeout"))
-    result.timeout_ms = timeout->duration_ms(60'000, /*bare_unit_ms=*/1);
-  return result;
-}
-
 std::string read_https_url(const YamlValue& value) {
   if (!read_http_url(value).starts_with("https:"))
     value.fail("does not authenticate the server; expected https");
   return value.text();
 }
 
-SignOnSettings read_sign_on(const YamlValue& value) {
-  const YamlFields fields(value, yaml_keys::kSignOn);
-  return {read_https_url(fields.require("authorization_url")),
-          read_https_url(fields.require("token_url")), fields.require("client_id").text(),
-          text_or(fields.find("client_secret")), text_or(fields.find("scopes"), "openid")};
-}
+constexpr std::string_view kClientCertificates[] = {"none", "optional", "required"};
+constexpr std::string_view kLoginSources[] = {"subject", "common_name", "dns", "email", "uri"};
+constexpr std::string_view kTlsVersions[] = {"1.2", "1.3"};
+constexpr std::string_view kHttpMethods[] = {"get", "post"};
+constexpr std::string_view kPasswordHashings[] = {"pbkdf2", "sha256", "sha512"};
+
+constexpr YamlKey kCertificateKeys[] = {
+    {"certificate", kText | kRequired},
+    {"key", kText | kRequired},
+    {"key_password", kText},
+};
+constexpr YamlMapping kCertificate{"tls", kCertificateKeys};
+
+constexpr YamlKey kTlsKeys[] = {
+    {"certificate", kText | kRequired},
+    {"key", kText | kRequired},
+    {"key_password", kText},
+    {"more_certificates", kList, &kCertificate},
+    key<&TlsSettings::ca_file, path_from_config>("ca"),
+    choice<&TlsSettings::client_certificates>("client_certificates", kClientCertificates),
+    choice<&TlsSettings::login_from>("login_from", kLoginSources),
+    choice<&TlsSettings::only_1_3>("min_version", kTlsVersions),
+    {"max_version", 0, nullptr, kTlsVersions},
+    count<&TlsSettings::verify_depth>("verify_depth", 0, 255),
+    key<&TlsSettings::ciphers, &YamlValue::text>("ciphers"),
+    key<&TlsSettings::cipher_suites, &YamlValue::text>("cipher_suites"),
+    flag<&TlsSettings::kernel>("kernel"),
+};
+
+constexpr YamlKey kHttpAuthKeys[] = {
+    key<&HttpAuthSettings::user_url, read_http_url>("user_path", kText | kRequired),
+    key<&HttpAuthSettings::vhost_url, read_http_url>("vhost_path", kText | kRequired),
+    key<&HttpAuthSettings::resource_url, read_http_url>("resource_path", kText | kRequired),
+    key<&HttpAuthSettings::topic_url, read_http_url>("topic_path"),
+    choice<&HttpAuthSettings::post>("method", kHttpMethods),
+    key<&HttpAuthSettings::ca_file, path_from_config>("ca"),
+    duration<&HttpAuthSettings::timeout_ms, 1>("timeout", 0, 60'000),
+};
+
+constexpr YamlKey kSignOnKeys[] = {
+    key<&SignOnSettings::authorization_url, read_https_url>("authorization_url", kText | kRequired),
+    key<&SignOnSettings::token_url, read_https_url>("token_url", kText | kRequired),
+    key<&SignOnSettings::client_id, &YamlValue::text>("client_id", kText | kRequired),
+    key<&SignOnSettings::client_secret, &YamlValue::text>("client_secret"),
+    key<&SignOnSettings::scopes, &YamlValue::text>("scopes"),
+};
+constexpr YamlMapping kSignOn{"auth.oauth2", kSignOnKeys};
+
+constexpr YamlKey kOAuthKeys[] = {
+    key<&OAuthSettings::resource_server_id, &YamlValue::name>("resource_server_id",
+                                                              kText | kRequired),
+    key<&OAuthSettings::issuer, &YamlValue::text>("issuer"),
+    key<&OAuthSettings::jwks_url, read_https_url>("jwks_url"),
+    {"key_files", kText | kList},
+    key<&OAuthSettings::ca_file, path_from_config>("ca"),
+    key<&OAuthSettings::algorithms, &YamlValue::names>("algorithms", kText | kList),
+    {"scope_prefix", kText},
+    key<&OAuthSettings::additional_scopes_key, &YamlValue::text>("additional_scopes_key"),
+    key<&OAuthSettings::preferred_username_claims, &YamlValue::names>("preferred_username_claims",
+                                                                      kText | kList),
+    {"scope_aliases", kAnyMapping},
+    flag<&OAuthSettings::verify_aud>("verify_aud"),
+    flag<&OAuthSettings::require_exp>("require_exp"),
+    key<&OAuthSettings::sign_on, read_section<SignOnSettings>>("sign_on", 0, &kSignOn),
+};
+constexpr YamlMapping kOAuth{"auth.oauth2", kOAuthKeys};
 
 OAuthSettings read_oauth(const YamlValue& value) {
-  const YamlFields fields(value, yaml_keys::kOAuth);
+  const YamlFields fields(value, kOAuth);
   OAuthSettings result;
-  result.resource_server_id = fields.require("resource_server_id").name();
-  result.issuer = text_or(fields.find("issuer"));
-  if (const auto url = fields.find("jwks_url")) result.jwks_url = read_https_url(*url);
+  fields.read_into(&result);
   if (const auto files = fields.find("key_files")) {
     for (const YamlValue& file : files->items()) result.key_files.push_back(path_from_config(file));
   }
@@ -115,12 +158,10 @@ OAuthSettings read_oauth(const YamlValue& value) {
     if (result.issuer.empty()) value.fail("has no keys; expected jwks_url, key_files or issuer");
     read_https_url(fields.require("issuer"));
   }
-  result.ca_file = path_from_config(fields.find("ca"));
   if (const auto algorithms = fields.find("algorithms")) {
     constexpr auto kKnown = std::to_array<std::string_view>(
         {"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "HS256",
          "HS384", "HS512", "EdDSA"});
-    result.algorithms = algorithms->names();
     for (const std::string& name : result.algorithms) {
       if (std::find(kKnown.begin(), kKnown.end(), name) == kKnown.end())
         algorithms->fail("has the unknown name '" + name +
@@ -128,16 +169,10 @@ OAuthSettings read_oauth(const YamlValue& value) {
     }
   }
   result.scope_prefix = text_or(fields.find("scope_prefix"), result.resource_server_id + ".");
-  result.additional_scopes_key = text_or(fields.find("additional_scopes_key"));
-  if (const auto claims = fields.find("preferred_username_claims"))
-    result.preferred_username_claims = claims->names();
   if (const auto aliases = fields.find("scope_aliases")) {
     for (const auto& [alias, scopes] : aliases->entries())
       result.scope_aliases[alias] = scopes.names();
   }
-  if (const auto sign_on = fields.find("sign_on")) result.sign_on = read_sign_on(*sign_on);
-  result.verify_aud = fields.boolean_or("verify_aud", true);
-  result.require_exp = fields.boolean_or("require_exp", false);
   return result;
 }
 
@@ -172,51 +207,50 @@ void read_backend_list(const YamlValue& value, AuthSettings* auth) {
   for (const std::size_t i : listed) auth->methods.backends.push_back(static_cast<AuthBackend>(i));
 }
 
+constexpr YamlKey kAuthKeys[] = {
+    {"backends", kList, nullptr, kAuthBackends},
+    {"mechanisms", kList, nullptr, kAuthMechanisms},
+    {"password_hashing", 0, nullptr, kPasswordHashings},
+    key<&AuthSettings::http, read_section<HttpAuthSettings>>("http", 0, &kHttpAuth),
+    key<&AuthSettings::oauth2, read_oauth>("oauth2", 0, &kOAuth),
+    {"proxy", kText},
+    {"no_proxy", kText | kList},
+};
+
 }  // namespace
 
+constinit const YamlMapping kTls{"tls", kTlsKeys};
+constinit const YamlMapping kHttpAuth{"auth.http", kHttpAuthKeys};
+constinit const YamlMapping kAuth{"auth", kAuthKeys};
+
 TlsSettings read_tls(const YamlValue& value) {
-  const YamlFields fields(value, yaml_keys::kTls);
+  const YamlFields fields(value, kTls);
   TlsSettings result;
   result.certificates.push_back(read_certificate(fields));
   if (const auto more = fields.find("more_certificates")) {
     for (const YamlValue& item : more->items()) {
-      result.certificates.push_back(read_certificate(YamlFields(item, yaml_keys::kCertificate)));
+      result.certificates.push_back(read_certificate(YamlFields(item, kCertificate)));
     }
   }
-  result.ca_file = path_from_config(fields.find("ca"));
-  if (const auto clients = fields.find("client_certificates")) {
-    result.client_certificates =
-        static_cast<TlsSettings::Clients>(clients->choice(yaml_keys::kClientCertificates));
-    if (result.client_certificates != TlsSettings::Clients::kNone && result.ca_file.empty()) {
-      clients->fail("cannot be checked; expected `ca` with the authorities that sign them");
-    }
-  }
-  if (const auto from = fields.find("login_from")) {
-    result.login_from = static_cast<TlsSettings::LoginFrom>(from->choice(yaml_keys::kLoginSources));
-  }
-  if (const auto version = fields.find("min_version"))
-    result.only_1_3 = version->choice(yaml_keys::kTlsVersions) == 1;
+  fields.read_into(&result);
+  if (result.client_certificates != TlsSettings::Clients::kNone && result.ca_file.empty())
+    fields.require("client_certificates")
+        .fail("cannot be checked; expected `ca` with the authorities that sign them");
   if (const auto version = fields.find("max_version")) {
-    result.only_1_2 = version->choice(yaml_keys::kTlsVersions) == 0;
+    result.only_1_2 = version->choice(kTlsVersions) == 0;
     if (result.only_1_2 && result.only_1_3) version->fail("is below min_version; expected 1.3");
   }
-  if (const auto depth = fields.find("verify_depth"))
-    result.verify_depth = static_cast<int>(depth->integer(0, 255));
-  result.ciphers = text_or(fields.find("ciphers"), result.ciphers);
-  result.cipher_suites = text_or(fields.find("cipher_suites"));
-  result.kernel = fields.boolean_or("kernel", false);
   return result;
 }
 
 AuthSettings read_auth(const YamlValue& value) {
-  const YamlFields fields(value, yaml_keys::kAuth);
+  const YamlFields fields(value, kAuth);
   AuthSettings result;
   if (const auto hashing = fields.find("password_hashing")) {
     constexpr std::array kAlgorithms = {kPbkdf2, kSaltedSha256, kSaltedSha512};
-    result.password_hashing = kAlgorithms[hashing->choice(yaml_keys::kPasswordHashings)];
+    result.password_hashing = kAlgorithms[hashing->choice(kPasswordHashings)];
   }
-  if (const auto http = fields.find("http")) result.http = read_http_auth(*http);
-  if (const auto oauth = fields.find("oauth2")) result.oauth2 = read_oauth(*oauth);
+  fields.read_into(&result);
   if (const auto proxy = fields.find("proxy")) {
     const std::string url = read_proxy_url(*proxy);
     if (result.http) result.http->proxy_url = url;
@@ -236,4 +270,4 @@ AuthSettings read_auth(const YamlValue& value) {
   return result;
 }
 
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_keys

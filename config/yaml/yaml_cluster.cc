@@ -5,10 +5,10 @@
 #include <string_view>
 
 #include "config/yaml/yaml_environment.h"
-#include "config/yaml/yaml_keys.h"
+#include "config/yaml/yaml_rows.h"
 #include "config/yaml/yaml_settings.h"
 
-namespace leveret::config {
+namespace leveret::config::yaml_keys {
 namespace {
 
 constexpr const char* kExpectedNodeName = "a name of up to 63 letters, digits, dots, - and _";
@@ -61,44 +61,62 @@ std::map<std::string, PeerAddress> read_nodes(const YamlValue& value) {
   return nodes;
 }
 
+constexpr std::string_view kFollowerModes[] = {"proxy", "refuse"};
+
+bool read_is_proxy(const YamlValue& value) {
+  return value.choice(kFollowerModes) == 0;
+}
+
+std::int64_t read_election_timeout(const YamlValue& value) {
+  const std::int64_t ms = value.duration_ms(60'000, /*bare_unit_ms=*/0);
+  if (ms < 100) value.fail_expected("a duration from 100ms to 60s");
+  return ms;
+}
+
+constexpr YamlKey kReplicationKeys[] = {
+    key<&ReplicationSettings::listen, read_peer_address>("listen"),
+    {"secret", kText},
+    {"secret_file", kText},
+};
+
+constexpr YamlKey kClusterKeys[] = {
+    key<&ClusterSettings::name, &YamlValue::text>("name", kText | kRequired),
+    key<&ClusterSettings::node, &YamlValue::text>("node", kText | kRequired),
+    key<&ClusterSettings::nodes, read_nodes>("nodes", kAnyMapping | kRequired),
+    key<&ClusterSettings::listen, read_peer_address>("listen"),
+    {"secret", kText},
+    {"secret_file", kText},
+    key<&ClusterSettings::election_timeout_ms, read_election_timeout>("election_timeout", kNumber),
+    bytes<&ClusterSettings::handover_limit_bytes>("handover_limit", 0),
+    key<&ClusterSettings::proxies_clients, read_is_proxy>("clients", 0, nullptr, kFollowerModes),
+    key<&ClusterSettings::preferred, &YamlValue::text>("prefer"),
+};
+
 }  // namespace
 
+constinit const YamlMapping kReplication{"replication", kReplicationKeys};
+constinit const YamlMapping kCluster{"cluster", kClusterKeys};
+
 ReplicationSettings read_replication(const YamlValue& value) {
-  const YamlFields fields(value, yaml_keys::kReplication);
+  const YamlFields fields(value, kReplication);
   ReplicationSettings result;
-  if (const auto listen = fields.find("listen")) result.listen = read_peer_address(*listen);
+  fields.read_into(&result);
   result.secret = read_shared_secret(fields);
   return result;
 }
 
 ClusterSettings read_cluster(const YamlValue& value) {
-  const YamlFields fields(value, yaml_keys::kCluster);
+  const YamlFields fields(value, kCluster);
   ClusterSettings result;
-  const YamlValue name = fields.require("name");
-  result.name = name.text();
-  if (!is_node_name(result.name)) name.fail_expected(kExpectedNodeName);
-  result.nodes = read_nodes(fields.require("nodes"));
-  const YamlValue node = fields.require("node");
-  result.node = node.text();
-  if (!result.nodes.contains(result.node)) node.fail_expected("one of the names under nodes");
-  const auto listen = fields.find("listen");
-  result.listen = listen ? read_peer_address(*listen) : result.nodes.at(result.node);
+  fields.read_into(&result);
+  if (!is_node_name(result.name)) fields.require("name").fail_expected(kExpectedNodeName);
+  for (const auto& node : {fields.find("node"), fields.find("prefer")}) {
+    if (node && !result.nodes.contains(node->text()))
+      node->fail_expected("one of the names under nodes");
+  }
+  if (!fields.find("listen")) result.listen = result.nodes.at(result.node);
   result.secret = read_shared_secret(fields);
-  if (const auto timeout = fields.find("election_timeout")) {
-    result.election_timeout_ms = timeout->duration_ms(60'000, /*bare_unit_ms=*/0);
-    if (result.election_timeout_ms < 100) timeout->fail_expected("a duration from 100ms to 60s");
-  }
-  if (const auto limit = fields.find("handover_limit"))
-    result.handover_limit_bytes = limit->size(0, INT64_MAX);
-  if (const auto preferred = fields.find("prefer")) {
-    result.preferred = preferred->text();
-    if (!result.nodes.contains(result.preferred))
-      preferred->fail_expected("one of the names under nodes");
-  }
-  if (const auto clients = fields.find("clients")) {
-    result.proxies_clients = clients->choice(yaml_keys::kFollowerModes) == 0;
-  }
   return result;
 }
 
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_keys

@@ -12,7 +12,7 @@
 #include "config/yaml/yaml_scalar.h"
 #include "config/yaml/yaml_settings.h"
 
-namespace leveret::config {
+namespace leveret::config::yaml_keys {
 
 namespace {
 
@@ -85,8 +85,8 @@ Listener read_short(const YamlValue& value, std::uint16_t port) {
 Listener read_listener(const YamlValue& value, std::uint16_t port) {
   if (value.node().kind == YamlNode::Kind::kScalar) return read_short(value, port);
   const bool is_http = port == kManagementPort || port == kMetricsPort;
-  const YamlFields fields = is_http ? YamlFields(value, yaml_keys::kHttpListener)
-                                    : YamlFields(value, yaml_keys::kListener);
+  const YamlFields fields =
+      is_http ? YamlFields(value, kHttpListener) : YamlFields(value, kListener);
   Listener result{"", port, fields.boolean_or("tls", false),
                   fields.boolean_or("proxy_protocol", false)};
   if (is_http) {
@@ -132,4 +132,4 @@ std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port)
   return result;
 }
 
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_keys

@@ -237,7 +237,7 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   });
   read_known_arguments(&root, name, &result.notices);
   const YamlFields top(YamlValue(name, root, ""), yaml_keys::kTop);
-  ConfigCheck::attempt([&] { result.settings = read_settings(top); });
+  ConfigCheck::attempt([&] { result.settings = yaml_keys::read_settings(top); });
   result.from_rabbitmq_conf = conf.has_value();
   DefinitionSources sources;
   result.definitions = read_definitions(top, &result.notices, &sources);
@@ -259,7 +259,7 @@ Configuration read_configuration(const std::string& text, const std::string& nam
         section->node().entries, [](const YamlEntry& it) { return it.key == "vhost"; });
   }
   if (conf) finish_rabbitmq_conf(*conf, name, &result);
-  if (!conf) note_sections_without_listener(top, result.settings, &result.notices);
+  if (!conf) yaml_keys::note_sections_without_listener(top, result.settings, &result.notices);
   note_users_without_password(top, &result.notices);
   if (!conf) note_blank_loopback_users(top, &result);
   note_unused_proxy(top, &result);

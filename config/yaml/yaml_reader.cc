@@ -248,7 +248,8 @@ std::vector<std::string_view> YamlMapping::names() const {
   return result;
 }
 
-YamlFields::YamlFields(YamlValue value, const YamlMapping& mapping) : value_(std::move(value)) {
+YamlFields::YamlFields(YamlValue value, const YamlMapping& mapping)
+    : value_(std::move(value)), mapping_(&mapping) {
   fields_.reserve(mapping.keys.size());
   for (const YamlKey& key : mapping.keys) fields_.push_back({key.name});
   const YamlNode& node = value_.node();
@@ -321,6 +322,21 @@ YamlValue YamlFields::require(std::string_view key) const {
   }
   if (!found) value_.fail("has no '" + std::string(key) + "'; expected that key");
   return *std::move(found);
+}
+
+void YamlFields::read_into(const std::any& settings) const {
+  for (const YamlKey& key : mapping_->keys) {
+    if (key.read == nullptr) continue;
+    const auto value = (key.forms & YamlKey::kRequired) != 0 ? require(key.name) : find(key.name);
+    const auto read = [&] {
+      if (value) key.read(key, *value, settings);
+    };
+    if (mapping_->has_independent_keys) {
+      ConfigCheck::attempt(read);
+    } else {
+      read();
+    }
+  }
 }
 
 bool YamlFields::boolean_or(std::string_view key, bool otherwise) const {

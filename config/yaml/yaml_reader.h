@@ -1,5 +1,6 @@
 #pragma once
 
+#include <any>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
@@ -7,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "config/yaml/yaml_tree.h"
@@ -82,7 +84,7 @@ class YamlValue {
 
 struct YamlMapping;
 
-// A key, and the forms that its value may have. yaml_keys.h has those of the configuration.
+// A key, and the forms that its value may have.
 struct YamlKey {
   enum Form : unsigned {
     kText = 1,
@@ -101,11 +103,20 @@ struct YamlKey {
   unsigned forms = 0;
   const YamlMapping* mapping = nullptr;            // the value may be this mapping
   std::span<const std::string_view> choices = {};  // or one of these words
+
+  // yaml_rows.h sets the rest. Without `read`, the reader of the mapping handles the key itself.
+  using Shown =
+      std::variant<std::optional<std::uint64_t>, bool, std::string, std::vector<std::string>>;
+  void (*read)(const YamlKey& key, const YamlValue& value, const std::any& settings) = nullptr;
+  Shown (*show)(const std::any& settings) = nullptr;  // null for a secret
+  std::int64_t min = 0;
+  std::int64_t max = 0;
 };
 
 struct YamlMapping {
   std::string_view heading;  // under which docs/configuration.md describes the keys
   std::span<const YamlKey> keys;
+  bool has_independent_keys = false;  // A check continues after an error in one of them.
 
   std::vector<std::string_view> names() const;
 };
@@ -121,6 +132,9 @@ class YamlFields {
   // REQUIRES: key is one of the constructor's.
   std::optional<YamlValue> find(std::string_view key) const;
   YamlValue require(std::string_view key) const;
+
+  // Reads each key that has a `read` function. `settings` points to the struct of those rows.
+  void read_into(const std::any& settings) const;
 
   // The values of keys that may be left out.
   bool boolean_or(std::string_view key, bool otherwise) const;
@@ -142,6 +156,7 @@ class YamlFields {
   std::string keys_text() const;
 
   YamlValue value_;
+  const YamlMapping* mapping_;
   std::vector<Field> fields_;
 };
 

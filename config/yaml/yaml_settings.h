@@ -3,7 +3,7 @@
 #include "config/settings.h"
 #include "config/yaml/yaml_reader.h"
 
-namespace leveret::config {
+namespace leveret::config::yaml_keys {
 
 // Reads the top-level keys that configure the process. The other keys are Definitions. Throws
 // ConfigError.
@@ -14,8 +14,9 @@ Settings read_settings(const YamlFields& top);
 // may also have `protocol` and `websocket`, which change the default. Throws ConfigError.
 std::vector<Listener> read_listeners(const YamlValue& value, std::uint16_t port);
 
-// yaml_protocols.cc: the sections mqtt, stomp and websocket. settings->tls must be read before.
-void read_protocol_sections(const YamlFields& top, Settings* settings);
+// yaml_protocols.cc
+Amqp10Settings read_amqp10(const YamlValue& value);
+void check_logins(const YamlFields& top, const Settings& settings);
 void note_sections_without_listener(const YamlFields& top, const Settings& settings,
                                     std::vector<std::string>* notices);
 
@@ -27,4 +28,4 @@ ClusterSettings read_cluster(const YamlValue& value);
 TlsSettings read_tls(const YamlValue& value);
 AuthSettings read_auth(const YamlValue& value);
 
-}  // namespace leveret::config
+}  // namespace leveret::config::yaml_keys

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "config/listener_kinds.h"
+#include "config/yaml/yaml_rows.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/reload.h"
 
@@ -13,24 +14,35 @@
 namespace leveret::server {
 namespace {
 
-std::string with_ms(std::int64_t ms) {
-  return std::to_string(ms) + "ms";
+using config::yaml_keys::with_ms;
+
+// write_other() gets the name of each key whose row does not show its value.
+template <typename Section, typename Write>
+void write_yaml_section(JsonWriter& out, const config::YamlMapping& mapping, Section section,
+                        const Write& write_other) {
+  out.object(mapping.heading, [&] {
+    for (const config::YamlKey& key : mapping.keys) {
+      if (key.show == nullptr) {
+        write_other(key.name);
+      } else {
+        std::visit([&](const auto& value) { out.field(key.name, value); }, key.show(&section));
+      }
+    }
+  });
 }
 
-void write_limits(JsonWriter& out, const config::Limits& limits, const Alarms::State& alarms) {
-  out.field("frame_max", limits.frame_max)
-      .field("channel_max", limits.channel_max)
-      .field("heartbeat", std::to_string(limits.heartbeat_s) + "s");
-  out.field("handshake_timeout", with_ms(limits.handshake_timeout_ms))
-      .field("read_interval", with_ms(limits.read_interval_ms));
-  out.field("max_message_size", limits.max_message_size)
-      .field("connection_max", limits.connection_max)
-      .field("consumers_per_channel", limits.consumers_per_channel);
-  out.field("memory_watermark", alarms.memory_limit)
-      .field("disk_free_limit", alarms.disk_limit)
-      .field("paging_budget", limits.paging_budget_bytes)
-      .field("output_buffer", limits.output_buffer_bytes);
-  out.field("gather_max", limits.gather_max).field("gather_memory", limits.gather_memory_bytes);
+template <typename Section>
+void write_protocol(JsonWriter& out, const config::YamlMapping& mapping, const Section& section) {
+  write_yaml_section(out, mapping, section, [&](std::string_view name) {
+    if (name != "anonymous") return;
+    if (section.anonymous.allowed) {
+      out.object(name, [&] { out.field("user", section.anonymous.user); });
+    } else {
+      out.field(name, false);
+    }
+    if constexpr (requires { section.anonymous_is_local; })
+      out.field("anonymous_is_local", section.anonymous_is_local);
+  });
 }
 
 void write_access(JsonWriter& out, const config::Settings& settings) {
@@ -50,82 +62,22 @@ void write_access(JsonWriter& out, const config::Settings& settings) {
   });
 }
 
-void write_anonymous_login(JsonWriter& out, const config::AnonymousLogin& anonymous) {
-  if (anonymous.allowed) {
-    out.object("anonymous", [&] { out.field("user", anonymous.user); });
-  } else {
-    out.field("anonymous", false);
-  }
-}
-
-void write_amqp10_settings(JsonWriter& out, const config::Amqp10Settings& amqp10) {
-  out.field("vhost", amqp10.vhost);
-  write_anonymous_login(out, amqp10.anonymous);
-  out.field("anonymous_is_local", amqp10.anonymous_is_local)
-      .field("sessions_per_connection", amqp10.sessions_per_connection)
-      .field("links_per_session", amqp10.links_per_session);
-}
-
-void write_mqtt_settings(JsonWriter& out, const config::MqttSettings& mqtt) {
-  out.field("vhost", mqtt.vhost).field("exchange", mqtt.exchange);
-  write_anonymous_login(out, mqtt.anonymous);
-  out.field("certificate_login", mqtt.certificate_login);
-  out.field("disconnect_on_unauthorized", mqtt.disconnect_on_unauthorized)
-      .field("quorum_queues", mqtt.quorum_queues)
-      .field("literal_dots", mqtt.literal_dots.value_or(true))
-      .field("sparkplug", mqtt.sparkplug)
-      .field("prefetch", mqtt.prefetch)
-      .field("receive_max", mqtt.receive_max)
-      .field("topic_alias_max", mqtt.topic_alias_max);
-  out.field("keep_alive_max", mqtt.keep_alive_max_s == 0
-                                  ? std::string("unlimited")
-                                  : std::to_string(mqtt.keep_alive_max_s) + "s");
-  out.field("will_grace", std::to_string(mqtt.will_grace_ms) + "ms");
-  out.field("session_expiry_max", mqtt.session_expiry_max_s == UINT32_MAX
-                                      ? std::string("unlimited")
-                                      : std::to_string(mqtt.session_expiry_max_s) + "s");
-  out.field("packet_max_before_login", mqtt.packet_max_before_login)
-      .field("packet_max", mqtt.packet_max)
-      .field("subscriptions_per_client", mqtt.subscriptions_per_client);
-  out.field("session_max_messages", mqtt.session_max_messages)
-      .field("session_max_bytes", mqtt.session_max_bytes)
-      .field("retained_max_messages", mqtt.retained_max_messages)
-      .field("retained_max_bytes", mqtt.retained_max_bytes);
-}
-
-void write_stomp_settings(JsonWriter& out, const config::StompSettings& stomp) {
-  out.field("vhost", stomp.vhost).field("topic_exchange", stomp.topic_exchange);
-  write_anonymous_login(out, stomp.anonymous);
-  out.field("certificate_login", stomp.certificate_login);
-  out.field("implicit_connect", stomp.implicit_connect)
-      .field("nack_requeues", stomp.nack_requeues)
-      .field("frame_max_before_login", stomp.frame_max_before_login)
-      .field("frame_max", stomp.frame_max)
-      .field("subscriptions_per_client", stomp.subscriptions_per_client);
-}
-
 // A section is written only if one of the open listeners uses it.
 void write_protocols(JsonWriter& out, const config::Settings& now) {
   if (now.amqp10.enabled) {
-    out.object("amqp10", [&] { write_amqp10_settings(out, now.amqp10); });
+    write_protocol(out, config::yaml_keys::kAmqp10, now.amqp10);
   } else {
     out.field("amqp10", false);
   }
   if (config::has_other_listener(now, config::ListenerProtocol::kMqtt))
-    out.object("mqtt", [&] { write_mqtt_settings(out, now.mqtt); });
+    write_protocol(out, config::yaml_keys::kMqtt, now.mqtt);
   if (config::has_other_listener(now, config::ListenerProtocol::kStomp))
-    out.object("stomp", [&] { write_stomp_settings(out, now.stomp); });
+    write_protocol(out, config::yaml_keys::kStomp, now.stomp);
   if (std::none_of(now.other_listeners.begin(), now.other_listeners.end(),
                    [](const config::Listener& listener) { return listener.websocket; })) {
     return;
   }
-  out.object("websocket", [&] {
-    out.field("amqp_path", now.websocket.amqp_path)
-        .field("mqtt_path", now.websocket.mqtt_path)
-        .field("stomp_path", now.websocket.stomp_path)
-        .field("allowed_origins", now.websocket.allowed_origins)
-        .field("stomp_binary_frames", now.websocket.stomp_binary_frames);
-  });
+  write_yaml_section(out, config::yaml_keys::kWebSocket, now.websocket, [](std::string_view) {});
 }
 
 HttpResponse get_configuration(Call& call) {
@@ -137,7 +89,11 @@ HttpResponse get_configuration(Call& call) {
     out.field("durability", std::array<std::string, 3>{
                                 "fsync", "interval " + with_ms(first.durability.interval_ms),
                                 "os"}[static_cast<std::size_t>(first.durability.mode)]);
-    out.object("limits", [&] { write_limits(out, now->limits, alarm_state(call.node)); });
+    const Alarms::State alarms = alarm_state(call.node);
+    write_yaml_section(out, config::yaml_keys::kLimits, now->limits, [&](std::string_view name) {
+      if (name == "memory_watermark") out.field(name, alarms.memory_limit);
+      if (name == "disk_free_limit") out.field(name, alarms.disk_limit);
+    });
     out.object("logging", [&] {
       out.field("level", std::array{"trace", "debug", "info", "warning",
                                     "error"}[static_cast<std::size_t>(now->log.level)]);
