@@ -44,20 +44,21 @@ FinalCheck run_final_check(OldBroker& from, const NewBroker& to, Mover& mover) {
     // Before the queues, so that a message whose delay ends in between is found in its queue.
     check_delayed_messages(from, &result);
     if (!result.wait.empty()) {
-      mover.note_activity();
+      mover.watch().note_activity();
       return result;
     }
-    mover.look_at_everything();
-    if (!mover.is_idle() || !mover.is_quiet()) return result;
-    result.wait = mover.uncounted_messages();
+    mover.watch().look_at_everything();
+    if (!mover.watch().is_idle() || !mover.watch().is_quiet()) return result;
+    result.wait = mover.report().uncounted_messages();
     if (!result.wait.empty()) return result;
-    for (std::string& text : mover.left_behind()) result.left_behind.push_back(std::move(text));
+    for (std::string& text : mover.report().left_behind())
+      result.left_behind.push_back(std::move(text));
   } catch (const server::AmqpRefusal& refusal) {
     result.wait = fmt::format("RabbitMQ refuses a request: {}", refusal.what());
     return result;
   }
   result.is_over = has_no_connections(from);
-  if (result.is_over) mover.close_balances();
+  if (result.is_over) mover.watch().close_balances();
   return result;
 }
 

@@ -10,7 +10,7 @@
 
 namespace leveret::ctl::migration {
 
-// What the Mover knows about one queue of the old broker.
+// What the QueueWatch knows about one queue of the old broker.
 struct Job {
   using Time = std::chrono::steady_clock::time_point;
 

@@ -29,7 +29,7 @@ class Migration {
         mover_(settings_, old_, new_, definitions_) {}
 
   void run() {
-    mover_.watch_clients();
+    mover_.watch().watch_clients();
     check();
     if (settings_.dry_run) return console_.say("This was a dry run, so nothing was changed.");
     // A second signal loses nothing, but leaves the shovels running.
@@ -48,7 +48,7 @@ class Migration {
     clean_up();
     throw Failure(EX_TEMPFAIL,
                   fmt::format("Interrupted after {}. Run the command again to continue.",
-                              count_of(mover_.moved(), "message")));
+                              count_of(mover_.watch().moved(), "message")));
   }
 
  private:
@@ -84,8 +84,8 @@ class Migration {
         const Time now = std::chrono::steady_clock::now();
         if (!failing_since) failing_since = now;
         if (now - *failing_since >= settings_.timeout) throw;
-        mover_.start_quiet_period();
-        console_.show(mover_.progress(), {outage.what()});
+        mover_.watch().start_quiet_period();
+        console_.show(mover_.report().progress(), {outage.what()});
       }
       std::this_thread::sleep_for(std::chrono::milliseconds(failing_since ? 500 : 100));
     }
@@ -94,22 +94,22 @@ class Migration {
 
   void step() {
     mover_.step();
-    std::vector<std::string> waits = mover_.waits();
+    std::vector<std::string> waits = mover_.report().waits();
     const Time now = std::chrono::steady_clock::now();
-    if (!mover_.is_idle()) {
+    if (!mover_.watch().is_idle()) {
       last_check_ = {};
-    } else if (mover_.is_quiet() && now >= check_at_) {
+    } else if (mover_.watch().is_quiet() && now >= check_at_) {
       last_check_ = run_final_check(old_, new_, mover_);
       const Time end = std::chrono::steady_clock::now();
       check_at_ = end + std::max<Time::duration>(std::chrono::seconds(1), end - now);
     }
     if (!last_check_.wait.empty()) waits.push_back(last_check_.wait);
     for (const std::string& note : definitions_.take_notes()) console_.say("Note: " + note);
-    for (const std::string& note : mover_.take_notes()) console_.say("Note: " + note);
-    for (const std::string& problem : mover_.late_problems()) {
+    for (const std::string& note : mover_.watch().take_notes()) console_.say("Note: " + note);
+    for (const std::string& problem : mover_.watch().late_problems()) {
       if (reported_.insert(problem).second) console_.say("Problem: " + problem);
     }
-    if (!last_check_.is_over) console_.show(mover_.progress(), std::move(waits));
+    if (!last_check_.is_over) console_.show(mover_.report().progress(), std::move(waits));
   }
 
   void clean_up() {
@@ -128,10 +128,10 @@ class Migration {
     const std::string what =
         settings_.vhost ? fmt::format("RabbitMQ's vhost '{}'", *settings_.vhost) : "RabbitMQ";
     console_.say("Balance of all runs (moved = queued + consumed + dropped + missing):");
-    for (const std::string& line : mover_.balance_table()) console_.say(line);
-    console_.say(fmt::format("Moved {} in this run.", count_of(mover_.moved(), "message")));
+    for (const std::string& line : mover_.report().balance_table()) console_.say(line);
+    console_.say(fmt::format("Moved {} in this run.", count_of(mover_.watch().moved(), "message")));
     for (const std::string& text : result.left_behind) console_.say("Left behind: " + text);
-    const std::vector<std::string> losses = mover_.losses();
+    const std::vector<std::string> losses = mover_.watch().losses();
     for (const std::string& text : losses) console_.say("Missing: " + text);
     if (!losses.empty()) {
       throw Failure(EX_SOFTWARE, fmt::format("The migration of {} is incomplete, because moved "

@@ -1,12 +1,10 @@
 #include "server/tools/ctl/migrate/mover.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <fmt/format.h>
 #include <optional>
-
-#include "server/tools/ctl/interaction.h"
-#include "server/tools/ctl/migrate/delivery_limits.h"
+#include <thread>
+#include <utility>
 
 namespace leveret::ctl::migration {
 namespace {
@@ -15,339 +13,224 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 using std::chrono::steady_clock;
 
-// When to repeat a request that was sent at `start`. Large brokers are asked less often.
-Mover::Time repeat_at(Mover::Time start, milliseconds least) {
-  const Mover::Time now = steady_clock::now();
-  return now + std::max<steady_clock::duration>(least, 10 * (now - start));
-}
+// A shovel makes room for other queues after this time, even if its own queue never gets empty.
+constexpr seconds kTimeSlice{30};
+// A shovel that has caught up stays this long for further messages, if no other queue waits.
+constexpr seconds kLinger{10};
 
 }  // namespace
 
-Job* Mover::find_job(const QueueName& id) {
-  const auto found = jobs_.find(id);
-  return found == jobs_.end() ? nullptr : &found->second;
-}
-
-void Mover::note(const std::string& text) {
-  if (noted_.insert(text).second) notes_.push_back(text);
-}
-
-void Mover::visit_in_turn(QueueName* last, const std::function<bool(Job&)>& visit) {
-  auto at = jobs_.upper_bound(*last);
-  for (std::size_t left = jobs_.size(); left > 0; --left, ++at) {
-    if (at == jobs_.end()) at = jobs_.begin();
-    if (!visit(at->second)) return;
-    *last = at->first;
-  }
-}
-
-void Mover::watch_clients() {
-  clients_.read_limits();
-  clients_.update({});
-}
-
 void Mover::prepare() {
-  ledger_.load();
-  list_queues();
+  watch_.load();
   remove_shovels();
-  read_copies();
-  for (auto& [id, job] : jobs_) {
-    if (job.facts.is_stream()) resume_stream(job);
-    // Nothing has kept the copy alive since the last run.
-    if (!job.copy && job.facts.sets("expires")) definitions_.forget(id);
-  }
-  moved_before_ = ledger_.moved();
-  // The check has reported these.
-  for (std::string& problem : definitions_.import_changes())
-    known_problems_.insert(std::move(problem));
-  read_copies();
-  if (settings_.move &&
-      std::none_of(jobs_.begin(), jobs_.end(), [](const auto& it) { return it.second.is_named; }))
-    note("No queue matches the pattern of --move.");
-  start_quiet_period();
-  count_clients();
-  // So that the progress begins with the full number of messages.
-  for (auto& [id, job] : jobs_) measure(job);
-}
-
-void Mover::start_quiet_period() {
-  watching_since_ = last_activity_ = steady_clock::now();
-  count_clients_at_ = {};
-  clients_.start_over();
-}
-
-// A stream that was deleted in Leveret is copied from its start. The offset 0 is saved too: it
-// tells a later run that the messages in Leveret's stream are no earlier copy.
-void Mover::resume_stream(Job& job) {
-  const QueueName& id = job.facts.id();
-  const bool is_new = ledger_.find(id) == nullptr;
-  const bool is_empty = !job.copy || job.copy->row().get("next_offset").integer() == 0;
-  if (is_new || (is_empty && ledger_.at(id).next_offset > 0)) {
-    moved_before_ -= std::exchange(ledger_.at(id), {}).moved;
-    ledger_.save(id);
-  }
-  job.next_offset = ledger_.at(id).next_offset;
-}
-
-void Mover::import_changes() {
-  for (std::string& problem : definitions_.import_changes()) {
-    if (!known_problems_.contains(problem)) late_problems_.insert(std::move(problem));
-  }
-}
-
-bool Mover::list_queues() {
-  const Time start = steady_clock::now();
-  clients_.read_limits();
-  std::vector<QueueFacts> queues = old_.queues();
-  std::map<QueueName, Job> jobs;
-  bool found_new = false;
-  temporary_.clear();
-  for (QueueFacts& queue : queues) {
-    if (queue.is_temporary()) {
-      temporary_.push_back(std::move(queue));
-      continue;
-    }
-    Job& job = jobs[queue.id()];
-    if (Job* known = find_job(queue.id())) {
-      job = std::move(*known);
-    } else {
-      found_new = true;
-      job.is_named = settings_.move && settings_.move->matches(queue.id().name);
-    }
-    // The statistics also count the deliveries to shovels.
-    const Balance* balance = ledger_.find(queue.id());
-    job.had_consumer |= balance != nullptr
-                            ? balance->had_consumer
-                            : queue.sum("message_stats", {"deliver", "deliver_no_ack"}) > 0;
-    if (job.update(std::move(queue), steady_clock::now())) note_reader(job);
-  }
-  for (const auto& [id, job] : jobs_) {
-    if (jobs.contains(id) || job.ready == 0 || job.consumers > 0) continue;
-    note(fmt::format(
-        "The {} has disappeared from RabbitMQ. When it was last seen, it had {} to move.",
-        job.facts.shown(), count_of(job.ready, "message")));
-  }
-  jobs_ = std::move(jobs);
-  if (found_new) read_copies_at_ = read_routes_at_ = {};
-  list_at_ = repeat_at(start, seconds(2));
-  return found_new;
-}
-
-void Mover::count_clients() {
-  const Time start = steady_clock::now();
-  ClientWatch::Shovels own;
-  for (const auto& [id, shovel] : shovels_) {
-    ++own.by_vhost[id.vhost];
-    if (stopping_.contains(id) || (shovel.state != "running" && shovel.state != "blocked"))
-      ++own.uncertain;
-  }
-  deleted_.erase(deleted_.begin(), deleted_.lower_bound(start - milliseconds(500)));
-  for (const auto& [time, vhost] : deleted_) ++own.by_vhost[vhost];
-  own.uncertain += std::ssize(deleted_);
-  clients_.update(own);
-  if (clients_.count() > 0) note_activity();
-  if (!clients_.have_left()) read_routes_at_ = {};
-  count_clients_at_ = repeat_at(start, milliseconds(500));
-}
-
-void Mover::read_routes() {
-  const Time start = steady_clock::now();
-  routes_ = OldRoutes(old_.list("bindings?columns=vhost,source,destination,destination_type"),
-                      old_.list("exchanges?disable_stats=true&columns=vhost,name,arguments"));
-  read_routes_at_ = repeat_at(start, seconds(10));
-}
-
-void Mover::read_copies() {
-  const Time start = steady_clock::now();
-  const std::map<QueueName, QueueFacts> copies = new_.queues();
-  ExpiryKeeper::Expiries expiries;
-  const auto find_and_keep = [&](const QueueName& id) -> const QueueFacts* {
-    const auto found = copies.find({id.vhost, name_after_import(id)});
-    if (found == copies.end()) return nullptr;
-    if (const auto expiry = found->second.limit("expires")) expiries.emplace(found->first, *expiry);
-    return &found->second;
-  };
-  for (auto& [id, job] : jobs_) {
-    const QueueFacts* copy = find_and_keep(id);
-    job.copy = copy == nullptr ? std::nullopt : std::optional(*copy);
-    job.had_consumer |= job.has_new_consumer();
-    job.refused &= !job.copy;
-    job.lacks_room &= !job.had_consumer;
-  }
-  for (const auto& [id, balance] : ledger_.all()) {
-    const Job* job = find_job(id);
-    const auto shovel = shovels_.find(id);
-    ledger_.observe(
-        id, job == nullptr ? nullptr : &job->facts, find_and_keep(id),
-        shovel == shovels_.end() ? std::nullopt : std::optional(shovel->second.forwarded));
-  }
-  expiries_.keep(std::move(expiries));
-  read_copies_at_ = repeat_at(start, milliseconds(500));
-  carry_delivery_limits();
-}
-
-// Once for each queue, so that a policy that the operator removes stays removed during this run.
-void Mover::carry_delivery_limits() {
-  std::map<std::pair<std::string, std::int64_t>, std::vector<std::string>> by_vhost_and_limit;
-  for (const auto& [id, job] : jobs_) {
-    if (!job.copy || job.has_delivery_limit_check) continue;
-    if (const auto limit = missing_delivery_limit(old_, job.facts, *job.copy))
-      by_vhost_and_limit[{id.vhost, *limit}].push_back(job.copy->id().name);
-  }
-  for (const auto& [key, names] : by_vhost_and_limit) {
-    set_delivery_limit(new_, key.first, names, key.second);
-    note(fmt::format(
-        "The policies {}... keep RabbitMQ's default delivery limit of {} in vhost '{}'.",
-        kDeliveryLimitPolicy, key.second, key.first));
-  }
-  for (auto& [id, job] : jobs_) job.has_delivery_limit_check = job.copy.has_value();
-}
-
-bool Mover::provide_queue(Job& job) {
-  const QueueName& id = job.facts.id();
-  job.copy = new_.queue(id);
-  if (job.copy) return true;
-  definitions_.forget(id);
-  import_changes();
-  job.copy = new_.queue(id);
-  job.refused = !job.copy;
-  return !job.refused;
-}
-
-void Mover::note_reader(const Job& job) {
-  note_activity();
-  if (Balance* balance = ledger_.find(job.facts.id())) balance->had_readers = true;
-}
-
-void Mover::measure(Job& job) {
-  const QueueName& id = job.facts.id();
-  const bool has_shovel = shovels_.contains(id);
-  const Time start = steady_clock::now();
-  // Finding the end costs a chunk of messages, so a running shovel is given time to reach it.
-  const bool reads_end =
-      job.facts.is_stream() && !job.facts.is_down() &&
-      (!has_shovel || (job.next_offset >= job.end_offset && start >= job.read_end_at));
-  // RabbitMQ takes about 25 s to refuse a stream that is down, and all other queues would wait.
-  if (reads_end) job.facts.apply_node_states(old_.nodes());
-  job.obstacle.clear();
-  try {
-    if (job.facts.is_down()) {
-      job.obstacle = job.facts.describe_down();
-    } else if (!clients_.may_connect(id.vhost)) {
-      job.obstacle = clients_.describe_limit(id.vhost);
-    } else if (job.facts.is_stream()) {
-      if (reads_end) {
-        job.end_offset = old_.stream_end(id).offset;
-        job.read_end_at = steady_clock::now() + seconds(1);
-      }
-      job.ready = std::max<std::int64_t>(job.end_offset - job.next_offset, 0);
-    } else {
-      const OldBroker::Depth depth = old_.depth(id);
-      if (depth.ready < job.ready) job.head_expires.reset();
-      job.ready = depth.ready;
-      job.consumers = std::max<std::int64_t>(depth.consumers - (has_shovel ? 1 : 0), 0);
-    }
-  } catch (const server::AmqpRefusal& refusal) {
-    job.obstacle = fmt::format("The {} cannot be read: {}", job.facts.shown(), refusal.what());
-  }
-  job.measured_at = steady_clock::now();
-  // The consumers of a queue that was down need time to come back.
-  if (job.consumers > 0 || !job.obstacle.empty()) job.consumed_at = job.measured_at;
-  if (job.consumers > 0) {
-    job.had_consumer = true;
-    note_reader(job);
-  }
-  if (job.ready == 0 && !has_shovel && job.obstacle.empty()) job.moved_until = start;
-  if (has_work(job) && !routes_.is_fed_by_broker(id)) note_activity();
-  decide(job);
-}
-
-void Mover::measure_due_jobs() {
-  const Time start = steady_clock::now();
-  for (const auto& [id, shovel] : shovels_) {
-    if (jobs_.contains(id) && !stopping_.contains(id)) measure(jobs_.at(id));
-  }
-  // Thousands of queues take several steps, so that the shovels are looked after in between.
-  const Time until = steady_clock::now() + milliseconds(200);
-  visit_in_turn(&last_measured_, [&](Job& job) {
-    if (steady_clock::now() >= until) return false;
-    if (job.measured_at + seconds(1) <= start && !shovels_.contains(job.facts.id())) measure(job);
-    return true;
-  });
-}
-
-bool Mover::may_delay(const Job& job) const {
-  return !job.had_consumer && !job.is_named && !job.facts.is_stream() &&
-         !routes_.is_fed_by_broker(job.facts.id()) && routes_.feeds_another_queue(job.settings());
-}
-
-void Mover::decide(Job& job) const {
-  QueueSituation queue;
-  queue.has_old_consumer = job.consumers > 0;
-  queue.was_read_recently = job.was_read_recently(watching_since_, settings_.quiet_period);
-  queue.has_new_consumer = job.has_new_consumer();
-  queue.is_named = job.is_named;
-  queue.clients_have_left = clients_.have_left();
-  queue.delays_messages =
-      (job.settings().limit("message-ttl") || job.head_expires.value_or(false)) && may_delay(job);
-  queue.has_shorter_new_ttl = job.copy && job.copy->is_stricter_than(job.facts, "message-ttl");
-  job.decision = job.facts.is_stream() ? MoveDecision::kMove : decide_move(queue);
-}
-
-// Only its messages tell a delay queue without a TTL from a work queue with a dead-letter exchange.
-void Mover::inspect_head(Job& job) {
-  // Looking at a message uses up one of its delivery attempts.
-  if (job.settings().limit("delivery-limit").value_or(INT64_MAX) >= kDefaultDeliveryLimit) {
-    try {
-      ++job.polls;
-      job.head_expires = old_.head_expires(job.facts.id());
-      return;
-    } catch (const server::AmqpRefusal&) {
-      // A quorum queue with a single active consumer refuses basic.get.
-    }
-  }
-  note(fmt::format("If messages of the {} have an expiration, it starts again in Leveret.",
-                   job.facts.shown()));
-}
-
-bool Mover::has_work(const Job& job) const {
-  if (job.ready == 0 || job.refused || job.lacks_room) return false;
-  if (!clients_.have_left() || !routes_.is_fed_by_broker(job.facts.id())) return true;
-  // It moves once, and again after the quiet period. Later messages are about the migration.
-  return job.moved_until == Time() || (is_quiet() && job.moved_until < quiet_at());
+  watch_.prepare();
 }
 
 void Mover::step() {
-  const bool has_new_queue = steady_clock::now() >= list_at_ && list_queues();
-  if (has_new_queue || definitions_.is_due()) import_changes();
+  watch_.refresh_definitions();
   read_shovels();
-  if (steady_clock::now() >= count_clients_at_) count_clients();
-  if (steady_clock::now() >= read_copies_at_) read_copies();
-  if (clients_.have_left() && steady_clock::now() >= read_routes_at_) read_routes();
-  measure_due_jobs();
+  watch_.refresh_queues();
   stop_shovels();
   start_shovels();
-  if (const Time start = steady_clock::now(); start >= save_at_) {
-    ledger_.save_changes();
-    save_at_ = repeat_at(start, seconds(5));
+  watch_.save_if_due();
+}
+
+void Mover::note_progress(Job& job, const ShovelStatus& shovel) {
+  if (std::exchange(job.forwarded, shovel.forwarded) != shovel.forwarded) {
+    job.progressed_at = steady_clock::now();
+    if (!watch_.routes().is_fed_by_broker(job.facts.id())) watch_.note_activity();
+  }
+  if (job.facts.is_stream() && shovel.next_offset) job.next_offset = *shovel.next_offset;
+  if ((job.facts.is_stream() ? job.next_offset : job.forwarded) >= job.goal)
+    job.moved_until = job.started_at;
+  if (shovel.state == "terminated") watch_.ledger().at(job.facts.id()).was_interrupted = true;
+}
+
+// The count and the offset are saved before the shovel is deleted, so one of the two has them.
+void Mover::finish(const ShovelStatus& shovel) {
+  const QueueName id{shovel.vhost, shovel.queue};
+  if (shovel.name == new_.name_for(id)) {
+    // The list of queues is missing if the old broker has failed early.
+    Job* job = watch_.find_job(id);
+    const std::optional<QueueFacts> copy = new_.queue(id);
+    watch_.ledger().observe(id, job == nullptr ? nullptr : &job->facts, copy ? &*copy : nullptr,
+                            shovel.forwarded);
+    if (shovel.next_offset) watch_.ledger().at(id).next_offset = *shovel.next_offset;
+    watch_.ledger().save(id);
+    if (job != nullptr) {
+      note_progress(*job, shovel);
+      job->measured_at = {};
+      job->head_expires.reset();
+      job->ready = job->forwarded = 0;
+    }
+  }
+  new_.delete_shovel(shovel);
+  shovels_.deleted.emplace(steady_clock::now(), id.vhost);
+  shovels_.stopping.erase(id);
+}
+
+void Mover::remove_shovels() {
+  // Saving a balance would overwrite the stored one.
+  if (!watch_.ledger().is_loaded()) watch_.ledger().load();
+  const Time start = steady_clock::now();
+  while (new_.has_shovels()) {
+    const std::vector<ShovelStatus> all = new_.shovels();
+    for (const ShovelStatus& shovel : all)
+      shovel.state == "stopped" ? finish(shovel) : new_.stop_shovel(shovel);
+    const auto is_stuck = [](const ShovelStatus& it) {
+      return it.state == "blocked" && it.pending > 0;
+    };
+    const auto waited = steady_clock::now() - start;
+    // Any other shovel gives its messages back after ten seconds.
+    if (waited >= seconds(15) && !all.empty() && std::all_of(all.begin(), all.end(), is_stuck)) {
+      throw Outage(fmt::format(
+          "The shovel of {} holds a message that its delivery limit could drop, and {}.",
+          QueueName{all.front().vhost, all.front().queue}.shown(), all.front().reason));
+    }
+    if (waited >= std::max(settings_.timeout, seconds(30)))
+      throw Outage("Leveret does not stop the migration's shovels.");
+    std::this_thread::sleep_for(milliseconds(50));
+  }
+  shovels_.running.clear();
+  watch_.ledger().save_changes();
+}
+
+void Mover::read_shovels() {
+  std::vector<ShovelStatus> all = new_.shovels();
+  if (all.empty() && !shovels_.running.empty() && new_.has_shovels())
+    throw Outage("Leveret is stopping or starting, and runs no shovels.");
+  std::map<QueueName, ShovelStatus> running;
+  for (ShovelStatus& shovel : all) {
+    const QueueName id{shovel.vhost, shovel.queue};
+    // An outage can leave the shovel of test_connection() behind.
+    if (shovel.state == "stopped" || shovel.name != new_.name_for(id)) {
+      finish(shovel);
+      continue;
+    }
+    Job* job = watch_.find_job(id);
+    // The request is repeated, because an outage may have lost it.
+    if (job == nullptr || shovels_.stopping.contains(id)) new_.stop_shovel(shovel);
+    if (job != nullptr) note_progress(*job, shovel);
+    running[id] = std::move(shovel);
+  }
+  shovels_.running = std::move(running);
+}
+
+bool Mover::has_room(const std::string& vhost) const {
+  std::size_t working = 0;
+  std::int64_t in_vhost = 0;
+  for (const auto& [id, shovel] : shovels_.running) {
+    // Blocked shovels take no turn away from other queues, but each of them has a connection.
+    if (shovel.reason.empty()) ++working;
+    if (id.vhost == vhost) ++in_vhost;
+  }
+  return working < settings_.parallel && shovels_.running.size() < 2 * settings_.parallel &&
+         watch_.clients().allows_shovels(vhost, in_vhost + 1, std::ssize(shovels_.running) + 1);
+}
+
+bool Mover::should_stop(Job& job, const ShovelStatus& shovel, bool others_wait) {
+  const Time now = steady_clock::now();
+  if (job.decision != MoveDecision::kMove) return true;
+  if (!shovel.reason.empty() && now >= job.retry_at) {
+    job.retry_at = now + seconds(1);
+    if (!watch_.provide_queue(job)) return true;
+  }
+  // A queue that only keeps the latest messages is always full, so waiting would never end. After
+  // an interruption, duplicates may have filled a queue that does get a consumer.
+  if (shovel.finds_queue_full() && job.ready + shovel.pending > 0 && watch_.clients().have_left() &&
+      !job.had_consumer && job.copy && job.copy->drops_head() &&
+      !watch_.ledger().at(job.facts.id()).was_interrupted) {
+    job.lacks_room = true;
+    return true;
+  }
+  // A blocked shovel stays. Its messages would go back, and count toward their delivery limit.
+  if (shovel.pending > 0 && shovel.state != "running") return false;
+  const seconds turn = shovel.state == "blocked" ? seconds(2) : kTimeSlice;
+  if (others_wait && now >= job.started_at + turn) return true;
+  if (watch_.has_work(job) || (shovel.pending > 0 && job.ready == 0)) return false;
+  if (others_wait || watch_.clients().count() == 0) return true;
+  return !watch_.wants_shovel(job) && now >= job.progressed_at + kLinger;
+}
+
+void Mover::stop_shovels() {
+  const bool others_wait =
+      std::any_of(watch_.jobs().begin(), watch_.jobs().end(), [this](const auto& entry) {
+        const auto& [id, job] = entry;
+        return watch_.has_work(job) && watch_.wants_shovel(job) && !shovels_.running.contains(id) &&
+               watch_.clients().allows_shovels(id.vhost, 1, 1) && !has_room(id.vhost);
+      });
+  std::map<std::string, std::int64_t> in_vhost;
+  std::int64_t in_all = 0;
+  for (const auto& [id, shovel] : shovels_.running) {
+    if (!watch_.jobs().contains(id) || shovels_.stopping.contains(id)) continue;
+    if (watch_.clients().allows_shovels(id.vhost, in_vhost[id.vhost] + 1, in_all + 1) &&
+        !should_stop(watch_.jobs().at(id), shovel, others_wait)) {
+      ++in_vhost[id.vhost];
+      ++in_all;
+      continue;
+    }
+    shovels_.stopping.insert(id);
+    new_.stop_shovel(shovel);
   }
 }
 
-void Mover::look_at_everything() {
-  import_changes();
-  list_queues();
-  read_copies();
-  // A message that expires moves between two queues, and one pass can miss it in both.
-  for (int pass = 0; pass < 2; ++pass) {
-    for (auto& [id, job] : jobs_) {
-      if (!job.facts.is_stream()) measure(job);
+// Leveret may run on another host or in a container, where the address means another broker. If it
+// meant Leveret itself, a shovel would feed its own source.
+void Mover::test_connection(const QueueName& queue) {
+  const auto earlier = old_.connection_addresses();
+  const std::string name = new_.start_test_shovel(queue);
+  connection_works_ = old_.await_connection("Shovel " + name, earlier);
+  std::string reason = "the address leads to another broker";
+  for (const ShovelStatus& shovel : new_.shovels()) {
+    if (shovel.name != name) continue;
+    if (shovel.reason.starts_with("source"))
+      reason = shovel.reason.substr(0, shovel.reason.find("; destination"));
+    finish(shovel);
+  }
+  if (connection_works_) return;
+  throw Failure(EX_UNAVAILABLE,
+                fmt::format("Leveret cannot reach RabbitMQ at {}: {}. With --amqp-url, give an "
+                            "address that works both here and on Leveret's host.",
+                            old_.amqp_url().shown(), reason));
+}
+
+void Mover::start(Job& job) {
+  const QueueName& id = job.facts.id();
+  if (!watch_.provide_queue(job)) return;
+  if (job.facts.is_stream()) watch_.resume_stream(job);
+  watch_.measure(job);
+  if (watch_.wants_shovel(job) && watch_.may_delay(job) && !job.has_new_consumer()) {
+    watch_.inspect_head(job);
+    watch_.decide(job);
+  }
+  if (!watch_.wants_shovel(job)) return;
+  watch_.ledger().observe(id, &job.facts, &*job.copy, std::nullopt);
+  Balance& balance = watch_.ledger().at(id);
+  balance.begin_shovel(job.ready);
+  balance.had_consumer = job.had_consumer;
+  watch_.ledger().save(id);
+  job.started_at = job.progressed_at = job.measured_at;
+  job.goal = job.facts.is_stream() ? job.end_offset : job.ready;
+  new_.start_shovel(id, job.settings(), job.next_offset);
+  shovels_.running[id].state = "starting";
+}
+
+void Mover::start_shovels() {
+  // What is known about the clients gets old, so a slow broker gets fewer shovels in each step.
+  const Time until = steady_clock::now() + seconds(1);
+  QueueName visited = last_started_;
+  watch_.visit_in_turn(&visited, [&](Job& job) {
+    const QueueName& id = job.facts.id();
+    if (!watch_.wants_shovel(job) || shovels_.running.contains(id) || !has_room(id.vhost))
+      return true;
+    if (!connection_works_) {
+      if (watch_.provide_queue(job)) test_connection(id);
+      return false;
     }
-  }
-  for (auto& [id, job] : jobs_) {
-    if (!job.facts.is_stream()) continue;
-    resume_stream(job);
-    measure(job);
-  }
+    last_started_ = id;
+    start(job);
+    return steady_clock::now() < until;
+  });
 }
 
 }  // namespace leveret::ctl::migration

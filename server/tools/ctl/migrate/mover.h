@@ -1,105 +1,38 @@
 #pragma once
 
-#include <chrono>
-#include <cstdint>
-#include <functional>
-#include <map>
-#include <set>
 #include <string>
-#include <utility>
-#include <vector>
 
-#include "server/tools/ctl/migrate/client_watch.h"
-#include "server/tools/ctl/migrate/definitions.h"
-#include "server/tools/ctl/migrate/expiry_keeper.h"
-#include "server/tools/ctl/migrate/job.h"
-#include "server/tools/ctl/migrate/ledger.h"
-#include "server/tools/ctl/migrate/old_routes.h"
+#include "server/tools/ctl/migrate/move_report.h"
 
 namespace leveret::ctl::migration {
 
 // Moves the messages, with a shovel for each queue that decide_move() releases, and a bounded
 // number at a time. Every step can be repeated after an Outage. Functions throw Outage or Failure.
-//
-// mover.cc watches the brokers, mover_shovels.cc starts and stops the shovels, and mover_report.cc
-// describes the state.
 class Mover {
  public:
   using Time = Job::Time;
 
   // The arguments must outlive this object.
   Mover(const Settings& settings, OldBroker& from, const NewBroker& to, Definitions& definitions)
-      : settings_(settings), old_(from), new_(to), definitions_(definitions) {}
+      : settings_(settings),
+        old_(from),
+        new_(to),
+        watch_(settings, from, to, definitions, shovels_) {}
 
-  // Reads the connection limits, so that the check respects them too. Changes no broker.
-  void watch_clients();
+  QueueWatch& watch() { return watch_; }
+  MoveReport report() { return {settings_, old_, new_, watch_, shovels_}; }
+
   // Removes the shovels of an earlier run, and imports the definitions.
   void prepare();
   // Starts and stops shovels. Returns within about a second, unless a broker is slow.
   void step();
-  // For an outage: the clients that it has disconnected get the whole quiet period to come back.
-  void start_quiet_period();
-  // The old broker has messages that step() does not see.
-  void note_activity() { last_activity_ = std::chrono::steady_clock::now(); }
   // Stops and deletes all shovels, and saves the balances.
   void remove_shovels();
-  // Lists and measures all queues, and imports new definitions. The functions below then describe
-  // the present.
-  void look_at_everything();
-  // Completes and saves the balances. REQUIRES: is_idle(), and the old broker has no connection.
-  void close_balances();
-
-  // The clients have left, no shovel exists, and no queue has a consumer, an obstacle or a message
-  // that can still move.
-  bool is_idle() const;
-  // The old broker has had no client and no message to move for the quiet period.
-  bool is_quiet() const { return std::chrono::steady_clock::now() >= quiet_at(); }
-  std::string progress() const;
-  std::vector<std::string> waits() const;
-  // Why the old broker may have messages that AMQP does not count, as a sentence, or empty.
-  std::string uncounted_messages() const;
-  // Sentences about the messages that no shovel can move.
-  std::vector<std::string> left_behind();
-  std::vector<std::string> balance_table() const;
-  std::vector<std::string> losses() const { return ledger_.losses(); }
-  // Each sentence is returned once.
-  std::vector<std::string> take_notes() { return std::exchange(notes_, {}); }
-  // Of definitions that could not be imported after prepare().
-  const std::set<std::string>& late_problems() const { return late_problems_; }
-  // In this run.
-  std::int64_t moved() const { return ledger_.moved() - moved_before_; }
 
  private:
-  Time quiet_at() const { return last_activity_ + settings_.quiet_period; }
-  Job* find_job(const QueueName& id);
-  void note(const std::string& text);
-  // Visits each job once, beginning behind *last, until visit() returns false.
-  void visit_in_turn(QueueName* last, const std::function<bool(Job&)>& visit);
-
-  // True: a queue is new.
-  bool list_queues();
-  void import_changes();
-  void count_clients();
-  void read_routes();
-  // Reads Leveret's queues, and updates the balances.
-  void read_copies();
-  void carry_delivery_limits();
-  // Reads the job's copy, and imports it again if it has disappeared. False: Leveret refuses it.
-  bool provide_queue(Job& job);
-  void resume_stream(Job& job);
-  void measure(Job& job);
-  void measure_due_jobs();
-  void note_reader(const Job& job);
-  bool may_delay(const Job& job) const;
-  void decide(Job& job) const;
-  void inspect_head(Job& job);
-  // Whether the migration has to wait for the queue's messages.
-  bool has_work(const Job& job) const;
-
   void read_shovels();
   void note_progress(Job& job, const ShovelStatus& shovel);
   void finish(const ShovelStatus& shovel);
-  bool wants_shovel(const Job& job) const;
   // Whether --parallel and the connection limits allow one more shovel.
   bool has_room(const std::string& vhost) const;
   bool should_stop(Job& job, const ShovelStatus& shovel, bool others_wait);
@@ -111,25 +44,10 @@ class Mover {
   const Settings& settings_;
   OldBroker& old_;
   const NewBroker& new_;
-  Definitions& definitions_;
-  ClientWatch clients_{settings_, old_};
-  Ledger ledger_{old_, new_};
-  ExpiryKeeper expiries_{new_};
-  OldRoutes routes_;  // up to date only when the clients have left
-  std::map<QueueName, Job> jobs_;
-  std::vector<QueueFacts> temporary_;
-  std::map<QueueName, ShovelStatus> shovels_;
-  std::set<QueueName> stopping_;
-  // The vhosts of shovels that were just deleted, whose connections may still be listed.
-  std::multimap<Time, std::string> deleted_;
-  std::set<std::string> known_problems_, late_problems_, noted_;
-  std::vector<std::string> notes_;
-  QueueName last_measured_, last_started_;
+  Shovels shovels_;
+  QueueWatch watch_;
+  QueueName last_started_;
   bool connection_works_ = false;
-  std::int64_t moved_before_ = 0;
-  Time list_at_, count_clients_at_, read_copies_at_, read_routes_at_, save_at_;
-  Time watching_since_ = std::chrono::steady_clock::now();
-  Time last_activity_ = watching_since_;
 };
 
 }  // namespace leveret::ctl::migration
