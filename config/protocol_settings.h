@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 // The settings of the protocols other than AMQP 0-9-1, and of the WebSocket transport.
@@ -62,6 +63,11 @@ struct MqttSettings {
   std::uint64_t retained_max_messages = 1'000'000;
   std::uint64_t retained_max_bytes = 1ULL << 30;
 
+  // With literal dots, the filter "a/+" puts the topic "a/b.c" into a session, and only MQTT checks
+  // the key "a.b.c" at each delivery. See AccessCheck::read_subscription().
+  std::string_view guarded_exchange() const {
+    return literal_dots.value_or(true) ? exchange : std::string_view();
+  }
   bool operator==(const MqttSettings&) const = default;
 };
 

@@ -45,7 +45,7 @@ module(ha/network backup replication net loop process)
 
 module(frontends/amqp10 clients queues durability auth net loop process counters)
 module(frontends/amqp amqp10 clients queues durability auth net loop process)
-module(frontends/mqtt clients retained gather auth net loop process)
+module(frontends/mqtt clients control queues durability retained gather auth net loop process)
 module(frontends/stomp clients auth net loop process)
 
 module(links/amqp_client amqp clients auth net loop)
@@ -56,9 +56,9 @@ module(links/federation transfer link_loops amqp_client clients control events q
 
 module(management/statistics COLD mqtt retained replication clients control queues durability alarms auth loop process counters)
 module(management/ui COLD http json)
-module(management/diagnosis COLD replication ui statistics routers transfer shovels federation queues durability net loop options)
+module(management/diagnosis COLD mqtt replication ui statistics routers transfer shovels federation queues durability net loop options)
 module(management/api COLD mqtt retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
-module(management/prometheus COLD api diagnosis retained replication statistics federation clients control queues http loop counters)
+module(management/prometheus COLD mqtt api diagnosis retained replication statistics federation clients control queues http loop counters)
 
 module(tools/ping COLD net)
 module(tools/store_check COLD retained replication durability loop)

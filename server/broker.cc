@@ -45,6 +45,7 @@
 #include "server/core/routers/routers.h"
 #include "server/frontends/amqp/server_properties.h"
 #include "server/frontends/mqtt/factory.h"
+#include "server/frontends/mqtt/sessions/topic_settings.h"
 #include "server/links/federation/federation_links.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/management/statistics/sys_sampler.h"
@@ -219,9 +220,9 @@ FilePlan Broker::load(config::StoredDefinitions& stored) {
                                          source_.file.empty() ? configuration_.file : source_.file,
                                          std::bind_front(&Broker::publish_users, this));
   registry_->seed(configuration_, stored, node_name(configuration_.settings));
-  follow_sparkplug(control(), stored, configuration_.settings.mqtt);
-  literal_dots_default_ = load_literal_dots(control(), stored, configuration_.settings,
-                                            !retained_store_of(loops_).usage().empty());
+  mqtt::follow_sparkplug(control(), stored, configuration_.settings.mqtt);
+  literal_dots_default_ = mqtt::load_literal_dots(control(), stored, configuration_.settings,
+                                                  !retained_store_of(loops_).usage().empty());
   if (!literal_dots_default_ && !configuration_.settings.mqtt.literal_dots.has_value()) {
     spdlog::info(
         "dots in MQTT topics separate levels, as in the release that created this data; set "

@@ -22,6 +22,7 @@
 #include "queue/store/posix_disk.h"
 #include "server/broker.h"
 #include "server/core/durability/data_directory.h"
+#include "server/frontends/mqtt/sessions/definitions.h"
 #include "server/ha/backup/restore.h"
 #include "server/ha/backup/watched_database.h"
 #include "server/ha/cluster/founding.h"
@@ -346,6 +347,7 @@ int run(const Options& options) {
 
 int run_program(int argc, char** argv) {
   leveret::server::keep_standard_files();
+  leveret::server::managed_queues = &leveret::server::mqtt::session_rules();
   try {
     if (argc > 1 && std::string_view(argv[1]) == "cluster" &&
         (argc == 2 || std::string_view(argv[2]) != "recover"))

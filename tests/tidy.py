@@ -2,7 +2,7 @@
 """Rules of the code base that no compiler checks: includes between modules, owning event loops, lengths, words."""
 import re
 import sys
-from collections import defaultdict
+from collections import Counter, defaultdict
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -15,8 +15,14 @@ MAY_INCLUDE = {
 }
 COLUMNS_MAX = 100
 LINES_MAX = 600
+SOURCES_PER_CLASS_MAX = 3
+FILES_PER_FOLDER_MAX = 60
+# Handles, iterators and guards that only their owner may create. A class that has a job of its own is no friend.
+MAY_HAVE_FRIENDS = {"client_context.h", "event_loop.h", "link_task.h", "loose_entries.h", "mutex.h", "queue_store.h",
+                    "shared_map.h", "sqlite.h", "topic_trie.h", "value.h", "yaml_reader.h"}
+MEMBER_DEFINITION = re.compile(r"^(?:[\w\[][^(=\n]*[ &*])?([A-Z]\w+)::~?\w+\(", re.M)
 BANNED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX)\b")
-# The headers of the client layer make these names visible. Only AMQP, for its fast path, may use them.
+# The headers of the client layer make these names visible. Only AMQP's fast path and MQTT's sessions may use them.
 BELOW_CLIENTS = re.compile(r"\b(QueueHost|queues_of|tell_queue|store_of|journal_of|Control&|route_message)")
 INCLUDE = re.compile(r'^#include "(.*)"', re.M)
 NAMESPACE = re.compile(r"^namespace \S+ {(?![\s\S]*^namespace \S+ {)", re.M)  # the last one of a file
@@ -55,7 +61,7 @@ def text_problems(name, text):
     for number, line in enumerate(lines, 1):
         if len(line) > COLUMNS_MAX:
             yield f"{name}:{number}: {len(line)} columns, more than {COLUMNS_MAX}"
-        if re.match("server/frontends/(?!amqp/)", name) and BELOW_CLIENTS.search(line):
+        if re.match("server/frontends/(?!amqp/|mqtt/sessions/)", name) and BELOW_CLIENTS.search(line):
             yield f"{name}:{number}: a front end reaches the broker only through server/core/clients"
         if BANNED.search(line):
             yield f"{name}:{number}: unfinished work is not noted in the code"
@@ -117,6 +123,25 @@ def name_problems(sources):
             yield f"{' and '.join(sorted(names))}: each has a local {local}"
 
 
+def size_problems(sources):
+    """Small files must not hide a large class, or a folder without a subject."""
+    classes, folders = defaultdict(set), Counter()
+    for name, text in sources.items():
+        if name.startswith("tests/"):
+            continue
+        folders[Path(name).parent] += 1
+        if re.search(r"^ *friend (class|struct)", text, re.M) and Path(name).name not in MAY_HAVE_FRIENDS:
+            yield f"{name}: has a friend; give the other class an interface"
+        for owner in MEMBER_DEFINITION.findall(text) if name.endswith(".cc") else []:
+            classes[(*re.findall(r"^namespace (\S+) {", text, re.M)[:1], owner)].add(name)
+    for owner, names in classes.items():
+        if len(names) > SOURCES_PER_CLASS_MAX:
+            yield f"{'::'.join(owner)} is defined in {len(names)} sources, more than {SOURCES_PER_CLASS_MAX}; split it"
+    for folder, count in folders.items():
+        if count > FILES_PER_FOLDER_MAX:
+            yield f"{folder}: {count} files, more than {FILES_PER_FOLDER_MAX}; give it subfolders by subject"
+
+
 def namespace_problems(sources):
     """Test files are compiled in batches too, and avoid each other's names with a namespace each."""
     for name, text in sources.items():
@@ -136,7 +161,7 @@ def main():
     modules = read_modules((ROOT / "server/CMakeLists.txt").read_text(encoding="utf-8"))
     found = [problem for name, text in sources.items() for problem in text_problems(name, text)]
     found += [*arrow_problems(sources, modules), *thread_problems(sources), *name_problems(sources)]
-    found += [*namespace_problems(sources), *import_problems()]
+    found += [*namespace_problems(sources), *import_problems(), *size_problems(sources)]
     print("\n".join(found) if found else f"{len(sources)} files, no problem")
     return 1 if found else 0
 

@@ -10,7 +10,7 @@ namespace leveret::exchange {
 struct BindingRecord;
 struct RouteTables;
 
-// server/core/queues/mqtt_names.h explains these names.
+// server/frontends/mqtt/sessions/names.h explains these names.
 inline constexpr std::string_view kMqttSessionPrefix = "mqtt-subscription-";
 inline constexpr std::string_view kMqttGroupPrefix = "mqtt-shared-";
 // The binding argument with the options of a subscription. It is RabbitMQ's table, with its keys.

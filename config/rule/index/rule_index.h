@@ -31,6 +31,7 @@ struct IndexEntry {
 class RuleIndex {
  public:
   bool empty() const { return !root_; }
+  const Ref<IndexNode>& root() const { return root_; }
   // Returns true if the index decides the rule, so that every visit of the entry is certain.
   bool add_rule(const std::shared_ptr<const IndexEntry>& entry, const Expression& rule);
   // REQUIRES: the entry was added with this rule.
@@ -41,8 +42,6 @@ class RuleIndex {
   void remove(std::uint64_t id, const std::vector<IndexPath>& paths);
 
  private:
-  friend class IndexSearch;
-
   Ref<IndexNode> root_;
   TermUsage usage_;
 };

@@ -282,13 +282,13 @@ class IndexSearch::Walk {
 };
 
 void IndexSearch::find(const RuleIndex& index, FieldSource& message, Visitor& visitor) {
-  if (index.root_) Walk(*this, &message, message.budget(), visitor).visit_node(*index.root_);
+  if (index.root()) Walk(*this, &message, message.budget(), visitor).visit_node(*index.root());
 }
 
 void IndexSearch::find_unconditional(const RuleIndex& index, Visitor& visitor) {
-  if (!index.root_ || !seen_.insert(&index)) return;
+  if (!index.root() || !seen_.insert(&index)) return;
   WorkBudget unlimited(UINT64_MAX);
-  Walk(*this, nullptr, unlimited, visitor).visit_ends(*index.root_);
+  Walk(*this, nullptr, unlimited, visitor).visit_ends(*index.root());
 }
 
 }  // namespace leveret::config::rule

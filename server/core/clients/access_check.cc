@@ -3,7 +3,7 @@
 #include "config/model/arguments.h"
 #include "config/model/exchange_rules.h"
 #include "config/model/refusals.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/core/queues/queue_names.h"
 #include "server/core/queues/waiting_queues.h"
 
@@ -40,12 +40,12 @@ ErrorResult AccessCheck::read_queue(std::string_view queue) const {
   return require(Access::kRead, "queue", queue);
 }
 
-ErrorResult AccessCheck::read_mqtt_queue(std::string_view queue,
-                                         const config::MqttSettings& settings) const {
-  if (!settings.literal_dots.value_or(true) ||
-      !mqtt::is_subscriber_queue(name_for_permissions("queue", queue)))
+ErrorResult AccessCheck::read_subscription(std::string_view queue,
+                                           std::string_view guarded_exchange) const {
+  if (guarded_exchange.empty() ||
+      !managed_queues->traits_of(name_for_permissions("queue", queue)).is_subscription)
     return std::nullopt;
-  return bind_topic(settings.exchange, "#");
+  return bind_topic(guarded_exchange, "#");
 }
 
 ErrorResult AccessCheck::publish(std::string_view exchange) const {
@@ -75,11 +75,11 @@ ErrorResult AccessCheck::bind_topic(std::string_view exchange, std::string_view 
 
 // Dead-lettering takes messages out of the queue and publishes them.
 ErrorResult AccessCheck::create_queue(const QueueDeclaration& wanted,
-                                      const config::MqttSettings& settings) const {
+                                      std::string_view guarded_exchange) const {
   const auto target = protocol::FieldTable(wanted.arguments).get("x-dead-letter-exchange").string();
   if (!target) return std::nullopt;
   if (auto refusal = read_queue(wanted.name)) return refusal;
-  if (auto refusal = read_mqtt_queue(wanted.name, settings)) return refusal;
+  if (auto refusal = read_subscription(wanted.name, guarded_exchange)) return refusal;
   return publish(*target);
 }
 

@@ -30,9 +30,9 @@ class AccessCheck {
   ErrorResult configure_exchange(std::string_view exchange) const;
   // Consuming, getting, purging or browsing.
   ErrorResult read_queue(std::string_view queue) const;
-  // In addition to read_queue(), for every reader but an MQTT client. The filter "a/+" puts the
-  // topic "a/b.c" into an MQTT queue, and only MQTT checks the key "a.b.c" at each delivery.
-  ErrorResult read_mqtt_queue(std::string_view queue, const config::MqttSettings& settings) const;
+  // In addition to read_queue(), for a reader that bypasses the front end of a subscription. It
+  // must be allowed every topic of `guarded_exchange`, unless that is empty.
+  ErrorResult read_subscription(std::string_view queue, std::string_view guarded_exchange) const;
   ErrorResult publish(std::string_view exchange) const;
   // In addition to publish(), for each routing key of a message to a topic exchange.
   ErrorResult publish_topic(std::string_view exchange, std::string_view routing_key) const;
@@ -44,8 +44,7 @@ class AccessCheck {
   ErrorResult bind_topic(std::string_view exchange, std::string_view routing_key) const;
 
   // What the arguments need in addition to `configure`, if the object does not exist yet.
-  ErrorResult create_queue(const QueueDeclaration& wanted,
-                           const config::MqttSettings& settings) const;
+  ErrorResult create_queue(const QueueDeclaration& wanted, std::string_view guarded_exchange) const;
   // Also reads a router's arguments into wanted->router, and returns what is wrong with them.
   ErrorResult create_exchange(ExchangeDeclaration* wanted) const;
 

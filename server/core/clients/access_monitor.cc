@@ -30,7 +30,7 @@ ClientContext& AccessMonitor::client() {
 
 void AccessMonitor::load_rights(const std::string& vhost) {
   const Users& users = connection_.loop().part<Users>();
-  client().rights_ = rights_of(users, client().identity(), vhost, client().client_id());
+  client().set_rights(rights_of(users, client().identity(), vhost, client().client_id()));
   rights_since_ = connection_.loop().now();
   if (client().identity().source == Identity::Source::kService)
     backend_generation_ = backend_generation(users, Identity::Source::kService);
@@ -50,7 +50,7 @@ void AccessMonitor::refresh() {
     current.tags = own == nullptr ? std::vector<std::string>() : own->tags;
     context.set_identity(current);
   }
-  context.channels_max_ = own == nullptr ? -1 : own->limits.max_channels;
+  context.set_channels_max(own == nullptr ? -1 : own->limits.max_channels);
   const PublishAccounts& accounts = connections_of(loop).accounts();
   if (context.throttle().set_accounts(accounts.find_user(context.user()),
                                       accounts.find_vhost(context.vhost_name()))) {
@@ -62,7 +62,7 @@ void AccessMonitor::refresh() {
       connection_.kind() != ConnectionKind::kClient || connection_.peer().is_loopback;
   if (const std::string reason = why_login_ended(users, context.identity(), is_local);
       !reason.empty()) {
-    context.rights_ = no_rights();
+    context.set_rights(no_rights());
     // Later, because the callers go on working with this connection.
     loop.send(loop.index(), Task([id = connection_.id(), reason](Loop& later) {
                 if (Connection* connection = connections_of(later).find(id))
@@ -101,10 +101,10 @@ void AccessMonitor::renew_rights() {
   auto rights = rights_of(loop.part<Users>(), client().identity(), client().vhost_name(),
                           client().client_id());
   rights_since_ = loop.now();
-  if (rights && rights == client().rights_) return review_discarded_consumers();
+  if (rights && rights.get() == client().rights()) return review_discarded_consumers();
   if (const auto* of_service = dynamic_cast<const ServiceRights*>(rights.get()))
     of_service->require_vhost_access(connection_.peer().host);
-  client().rights_ = rights ? std::move(rights) : no_rights();
+  client().set_rights(rights ? std::move(rights) : no_rights());
   review_consumers();
 }
 

@@ -170,7 +170,8 @@ void ClientContext::declare_queue(QueueDeclaration wanted, bool with_counts,
     }
     const ErrorResult refusal = access().configure_queue(wanted.name);
     if (!refusal)
-      wanted.refusal_if_new = access().create_queue(wanted, connection_.settings().mqtt);
+      wanted.refusal_if_new =
+          access().create_queue(wanted, connection_.settings().mqtt.guarded_exchange());
     drawn_queue_name_.clear();
     if (refusal) return then({refusal});
   }
@@ -281,7 +282,7 @@ std::optional<ReadableQueue> ClientContext::find_readable_queue(std::string_view
   std::string stripped = strip_line_ends(name);
   *error = access().read_queue(stripped);
   if (!*error && client_id_.empty())
-    *error = access().read_mqtt_queue(stripped, connection_.settings().mqtt);
+    *error = access().read_subscription(stripped, connection_.settings().mqtt.guarded_exchange());
   if (*error) return std::nullopt;
   if (const auto id = vhost_->routes->find_queue(stripped))
     return ReadableQueue(*id, std::move(stripped), rights_->version());

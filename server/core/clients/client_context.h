@@ -71,6 +71,7 @@ class ClientContext {
   // Null before open_vhost().
   const VhostView* vhost() const { return vhost_.get(); }
   const config::Rights* rights() const { return rights_.get(); }
+  void set_rights(std::shared_ptr<const config::Rights> rights) { rights_ = std::move(rights); }
   // These two require a vhost.
   const std::string& vhost_name() const { return vhost_->name; }
   AccessCheck access() const {
@@ -81,6 +82,7 @@ class ClientContext {
 
   // The user's limit on channels across all connections; -1: none.
   std::int64_t channels_max() const { return channels_max_; }
+  void set_channels_max(std::int64_t count) { channels_max_ = count; }
   bool is_at_channel_limit() const;
   void count_channels(std::int64_t change);
 
@@ -156,8 +158,6 @@ class ClientContext {
   std::optional<ReadableQueue> find_readable_queue(std::string_view name, ErrorResult* error) const;
 
  private:
-  friend class AccessMonitor;
-
   void declare_reply_address(const std::string& name, Callback<DeclaredQueue> then);
   void count_messages(const std::string& name, const QueueDeclared& declared,
                       Callback<DeclaredQueue> then);

@@ -56,7 +56,7 @@ ErrorResult IncomingPublish::check(std::string_view properties, std::uint64_t bo
   properties_.clear();
   repeatable_ = true;
   require_all_ = false;
-  mqtt_topic_.clear();
+  exact_topic_.clear();
   reply_to_.clear();
   trailer_.clear();
   starts_gather_ = false;
@@ -215,7 +215,7 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
     if (auto error = read_gather(raw, &properties)) return error;
     rewrite = true;
   }
-  if (rewrite || !extra_keys_.empty() || require_all_ || !mqtt_topic_.empty()) repeatable_ = false;
+  if (rewrite || !extra_keys_.empty() || require_all_ || !exact_topic_.empty()) repeatable_ = false;
   if (rewrite) {
     properties_ = protocol::encode_properties(properties);
     parts->properties = properties_;
@@ -257,18 +257,18 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
   const bool delayed = info && info->type == exchange::ExchangeType::kDelayedMessage &&
                        exchange::delay_of(headers) > 0;
   bool has_bcc = false;
-  bool has_mqtt_topic = false;
+  bool has_exact_topic = false;
   for (const auto& header : headers) {
     has_bcc |= header.name == exchange::kBcc;
-    has_mqtt_topic |= header.name == protocol::mqtt::kTopicHeader;
+    has_exact_topic |= header.name == protocol::mqtt::kTopicHeader;
     // A shovel with a fixed queue copies messages as they are.
     if (asks_for_gather(header.name)) [[unlikely]]
       starts_gather_ = !has_fixed_queue();
   }
-  if (has_mqtt_topic) {
+  if (has_exact_topic) {
     const std::string_view topic = headers.string_or(protocol::mqtt::kTopicHeader);
     // Routing ignores a longer one.
-    if (topic.size() <= protocol::kShortStringMax) mqtt_topic_.assign(topic);
+    if (topic.size() <= protocol::kShortStringMax) exact_topic_.assign(topic);
   }
   // A delayed message needs its BCC once more. The header is removed when the delay is over.
   if (has_bcc && !delayed) {
@@ -283,7 +283,7 @@ ErrorResult IncomingPublish::read_header_keys(FieldTable headers, std::string* w
       if (auto refusal = client.access().publish_topic(exchange_, key)) return refusal;
     }
     // A Sparkplug topic has two possible keys. Permissions are written for the configured one.
-    if (has_mqtt_topic && client.rights()->has_topic_permissions()) [[unlikely]] {
+    if (has_exact_topic && client.rights()->has_topic_permissions()) [[unlikely]] {
       std::string key;
       protocol::mqtt::key_of_topic(protocol::mqtt::exact_topic(headers, routing_key_),
                                    connection_.settings().mqtt.sparkplug, &key);
@@ -455,7 +455,7 @@ const std::vector<QueueId>& IncomingPublish::find_queues(queue::MessageRef* mess
   const bool plain = extra_keys_.empty() && !require_all_;
   // The routes or the permissions may have changed while the body arrived.
   const bool is_cached = plain && checked_ != nullptr && checked_->versions == route_versions() &&
-                         checked_->mqtt_topic == mqtt_topic_;
+                         checked_->exact_topic == exact_topic_;
   cached_ = is_cached ? checked_ : nullptr;
   if (cached_ != nullptr) {
     routed_.reset();
@@ -485,7 +485,7 @@ const std::vector<QueueId>& IncomingPublish::find_queues(queue::MessageRef* mess
   routed_ = route_message(loop, *client.vhost(), MessageSource::kClient, request, &queues);
   if (plain && routed_.cacheable) {
     cached_ = route_cache_.put(exchange_, routing_key_, route_versions(), queues,
-                               routes_of(loop).router().events(), mqtt_topic_);
+                               routes_of(loop).router().events(), exact_topic_);
   } else if (client.vhost()->observers) [[unlikely]] {
     trace(*message, queues);
   }

@@ -152,8 +152,7 @@ class IncomingPublish {
   Published hand_out(const queue::MessageRef& message, const std::vector<QueueId>& queues,
                      std::uint64_t seq, const Claims& claims = {});
 
- private:
-  friend class PublishTransaction;
+  // The steps of submit(), for a PublishTransaction.
 
   bool is_reply() const { return exchange_.empty() && routing_key_.starts_with(kReplyTo); }
   // The message is addressed to a gather, which may have ended.
@@ -164,22 +163,35 @@ class IncomingPublish {
   // next message is routed on this loop.
   ErrorResult route(RoutedPublish* publish, bool in_transaction);
   Submitted enqueue(RoutedPublish& publish, const Routed& routed, std::uint64_t seq);
-  // May replace *message by a copy that names its sender.
-  const std::vector<QueueId>& find_queues(queue::MessageRef* message, bool deduplicate_later);
   // Returns a function that routes the current message once more, by the present routes. It may be
   // called after other messages have been routed.
   using RouteAgain = std::function<Routed(Loop&, const queue::Message&, std::vector<QueueId>*)>;
   RouteAgain route_again() const;
-  bool pause_if_all_leave(const queue::MessageRef& message, const std::function<void()>& retry);
   // Returns false if it has waited long enough.
   bool pause_for_deletion(const std::function<void()>& retry);
+  bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
+  // False: the requester is known to be gone. deliver_reply() finds that out for a mandatory
+  // message.
+  bool send_reply(const queue::MessageRef& message);
+  void deliver_reply(queue::MessageRef message, std::function<void(queue::MessageRef, bool)> then);
+  Connection& connection() const { return connection_; }
+  const PublisherTerms& terms() const { return terms_; }
+  const Routed& routed() const { return routed_; }
+  const std::string& exchange_name() const { return exchange_; }
+  const std::string& routing_key() const { return routing_key_; }
+  const std::vector<std::string>& extra_keys() const { return extra_keys_; }
+  bool require_all() const { return require_all_; }
+
+ private:
+  // May replace *message by a copy that names its sender.
+  const std::vector<QueueId>& find_queues(queue::MessageRef* message, bool deduplicate_later);
+  bool pause_if_all_leave(const queue::MessageRef& message, const std::function<void()>& retry);
   bool has_disk_room(std::uint64_t bytes) const {
     const queue::store::DiskBudget& disk = disk_budget_of(connection_.loop());
     return disk.is_small(bytes) || disk.has_room(queue::store::DiskUse::kPublish, bytes);
   }
   [[gnu::noinline]] ErrorResult claim_disk(const queue::Message& message,
                                            const std::vector<QueueId>& queues, bool in_transaction);
-  bool has_fixed_queue() const { return !connection_.client().fixed_queue().empty(); }
   void redirect_to_fixed_queue();
   bool should_wait_for_room() const;
   // In place of hand_out(), for a message that has a ledger or waits for room.
@@ -209,10 +221,6 @@ class IncomingPublish {
                                                queue::Message::Parts* parts);
   ErrorResult read_header_keys(protocol::FieldTable headers, std::string* without_bcc,
                                bool* rewrite);
-  // False: the requester is known to be gone. deliver_reply() finds that out for a mandatory
-  // message.
-  bool send_reply(const queue::MessageRef& message);
-  void deliver_reply(queue::MessageRef message, std::function<void(queue::MessageRef, bool)> then);
 
   Connection& connection_;
   SocketConnection* const socket_;  // the same, or null if it has no input to slow down
@@ -233,8 +241,8 @@ class IncomingPublish {
   std::string stamped_properties_;
   std::string headers_;
   std::string reply_to_;
-  std::string trailer_;     // that a link has sent in a header
-  std::string mqtt_topic_;  // from the headers; the route depends on it
+  std::string trailer_;      // that a link has sent in a header
+  std::string exact_topic_;  // from the headers; the route depends on it
   std::vector<std::string> extra_keys_;
   bool mandatory_ = false;
   bool require_all_ = false;

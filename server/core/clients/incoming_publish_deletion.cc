@@ -9,7 +9,7 @@ bool IncomingPublish::pause_if_all_leave(const queue::MessageRef& message,
                                          const std::function<void()>& retry) {
   const VhostView& vhost = *connection_.client().vhost();
   const bool is_cached = checked_ != nullptr && checked_->versions == route_versions() &&
-                         extra_keys_.empty() && checked_->mqtt_topic == mqtt_topic_;
+                         extra_keys_.empty() && checked_->exact_topic == exact_topic_;
   LoopRoutes& routes = routes_of(connection_.loop());
   if (!is_cached) {
     const std::vector<std::string_view> extra(extra_keys_.begin(), extra_keys_.end());

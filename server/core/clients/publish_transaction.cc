@@ -70,11 +70,11 @@ ErrorResult PublishTransaction::route(RoutedPublish publish, bool replies_at_com
   if (auto error = incoming_.route(&publish, /*in_transaction=*/true)) return error;
   const std::vector<QueueId>& queues = *publish.queues;
   if (pending_.empty()) pending_.reserve(last_size_);
-  pending_.push_back({std::move(publish), queues, incoming_.routed_,
+  pending_.push_back({std::move(publish), queues, incoming_.routed(),
                       connection_.client().vhost()->routes, replies_at_commit});
   Pending& added = pending_.back();
-  added.requires_all = incoming_.require_all_ && !incoming_.extra_keys_.empty();
-  if (incoming_.exchange_.empty() && !added.requires_all && !added.publish.replied)
+  added.requires_all = incoming_.require_all() && !incoming_.extra_keys().empty();
+  if (incoming_.exchange_name().empty() && !added.requires_all && !added.publish.replied)
     note_missing(&added.missing);
   if (std::exchange(added.publish.claims, nullptr)) added.route_again = incoming_.route_again();
   return std::nullopt;
@@ -85,8 +85,8 @@ void PublishTransaction::note_missing(std::vector<std::string>* names) const {
   const auto note = [&](const std::string& key) {
     if (!routes.find_queue(key)) names->push_back(key);
   };
-  note(incoming_.routing_key_);
-  for (const std::string& key : incoming_.extra_keys_) note(key);
+  note(incoming_.routing_key());
+  for (const std::string& key : incoming_.extra_keys()) note(key);
   std::sort(names->begin(), names->end());
   names->erase(std::unique(names->begin(), names->end()), names->end());
 }
@@ -162,7 +162,7 @@ bool PublishTransaction::move_to(Commit* work, const Callback<queue::MessageRef>
     pending.routed = pending.route_again(loop, *pending.publish.message, &pending.queues);
     pending.publish.claims = std::move(pending.routed.claims);
     if (pending.routed.too_costly) return false;
-    pending.publish.mandatory &= incoming_.terms_.returns_duplicates || !pending.routed.duplicate;
+    pending.publish.mandatory &= incoming_.terms().returns_duplicates || !pending.routed.duplicate;
   }
   find_queues_again(&publishes);
   if (std::ranges::any_of(publishes,

@@ -20,7 +20,7 @@ namespace leveret::server {
 class PublishTransaction {
  public:
   explicit PublishTransaction(IncomingPublish& incoming)
-      : incoming_(incoming), connection_(incoming.connection_) {}
+      : incoming_(incoming), connection_(incoming.connection()) {}
   PublishTransaction(const PublishTransaction&) = delete;
   PublishTransaction& operator=(const PublishTransaction&) = delete;
   ~PublishTransaction() { discard(); }

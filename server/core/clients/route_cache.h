@@ -26,7 +26,7 @@ class RouteCache {
     exchange::RouteEvents events;
     // Several MQTT topics have the same key, and the route is valid only for this one. Empty: the
     // message carried none.
-    std::string mqtt_topic;
+    std::string exact_topic;
   };
 
   // Null: not known under these versions.
@@ -44,7 +44,7 @@ class RouteCache {
   // Returns null if the route is not kept.
   const Entry* put(std::string_view exchange, std::string_view routing_key,
                    const RouteVersions& versions, const std::vector<QueueId>& queues,
-                   const exchange::RouteEvents& events = {}, std::string_view mqtt_topic = {}) {
+                   const exchange::RouteEvents& events = {}, std::string_view exact_topic = {}) {
     // Long lists are found again faster than they are copied.
     if (queues.size() > kQueuesMax) return nullptr;
     if (entries_.empty()) entries_.resize(kEntries);
@@ -55,7 +55,7 @@ class RouteCache {
     entry.used = true;
     entry.queues.assign(queues.begin(), queues.end());
     entry.events.assign(events.begin(), events.end());
-    if (entry.mqtt_topic != mqtt_topic) entry.mqtt_topic.assign(mqtt_topic);
+    if (entry.exact_topic != exact_topic) entry.exact_topic.assign(exact_topic);
     return &entry;
   }
 

@@ -162,10 +162,12 @@ ConnectionState SocketConnection::report_common() {
 // Reading.
 
 bool SocketConnection::may_read() const {
+  loop_->assert_home();
   return phase() == Phase::kClosed || (!has_ended() && !input_waits() && !output_.replies_wait());
 }
 
 bool SocketConnection::input_waits() const {
+  loop_->assert_home();
   const PublishThrottle& throttle = client().throttle();
   return is_paused() || (throttle.holds() && !lingers()) ||
          (throttle.has_published() && paging_of(*loop_).holds_publishers()) ||
@@ -197,6 +199,7 @@ void SocketConnection::on_ready(Socket::Ready what) {
 }
 
 void SocketConnection::count_received(std::size_t bytes) {
+  loop_->assert_home();
   // The TCP probes of load balancers send nothing, and would fill the log.
   if (received_.bytes == 0 && bytes > 0) [[unlikely]]
     log_event("accepted");
@@ -207,6 +210,7 @@ void SocketConnection::count_received(std::size_t bytes) {
 }
 
 void SocketConnection::process(std::string_view input) {
+  loop_->assert_home();
   // The client may have sent more after its request to close.
   if (phase() == Phase::kClosed) return reader_.input().keep({});
   client().throttle().reopen();
@@ -246,6 +250,7 @@ void SocketConnection::note_lag(Lag lag) {
 }
 
 void SocketConnection::go_on() {
+  loop_->assert_home();
   if (has_ended()) return;
   if (!reader_.input().kept().empty()) process(reader_.input().kept());
   resume_reading();
@@ -414,6 +419,7 @@ void SocketConnection::note_reply(std::size_t size_before) {
 }
 
 bool SocketConnection::replies_exceed_budget() const {
+  loop_->assert_home();
   return ReplyShare::total() > connections_of(*loop_).settings()->memory.unread_replies;
 }
 
@@ -446,6 +452,7 @@ void SocketConnection::on_tick() {
 }
 
 void SocketConnection::on_heartbeats_missed() {
+  loop_->assert_home();
   log_of(LogArea::kConnection)
       .warn("connection {} ({}): missed heartbeats from client, timeout: {}s", name(),
             client().user(), heartbeat_interval_ms() / 1000);

@@ -138,10 +138,23 @@ class SocketConnection : public Connection {
   // A message of at least LargeInput::kBytesMin is complete.
   void end_large_input() { large_input_.reset(); }
 
- protected:
-  // Handles the complete requests at the start of `input` for as long as accepts_requests(), and
-  // returns the rest.
-  virtual std::string_view handle_input(std::string_view input) = 0;
+  // The way of the input from the SocketReader to handle_input().
+
+  SocketReader& reader() { return reader_; }
+  ClientOutput& client_output() { return output_; }
+  bool may_read() const;
+  // Input cannot be handled now, and not because of the client.
+  bool input_waits() const;
+  void count_received(std::size_t bytes);
+  void process(std::string_view input);
+  void go_on() override;
+  // False if the client has closed its socket while its requests wait. Its kernel would answer a
+  // heartbeat with a reset, which discards those requests.
+  bool takes_heartbeat() const { return output_.empty() && !(input_waits() && has_hung_up()); }
+  bool replies_exceed_budget() const;
+
+  // What a protocol tells its WaitingInput and its SocketWatchdog.
+
   // For a protocol with requests that must not wait for an alarm. look_ahead() gets the input that
   // waits, and may handle and remove requests from the offset `from` on. It returns the offset of
   // the first request that it has not seen completely. It must not end the connection.
@@ -149,16 +162,8 @@ class SocketConnection : public Connection {
   virtual std::size_t look_ahead(Buffer& /*input*/, std::size_t from) { return from; }
   // Whether other clients may be waiting for messages that this connection has, or would get.
   virtual bool keeps_others_waiting() const { return !can_move(); }
-  // How many bytes the request at the start of `rest` still lacks. 0: none, or it is not known.
-  virtual std::size_t missing_bytes(std::string_view /*rest*/) const { return 0; }
   // The announced size of the messages that the protocol is still assembling from its frames.
   virtual std::uint64_t incomplete_bytes() const { return 0; }
-  // One of the outcomes of a numbered publish has come.
-  virtual void on_publish_outcome(const PublishedMail& mail) = 0;
-  // Adds what was collected during the loop iteration to output(), such as confirms.
-  virtual void write_collected() = 0;
-  // An alarm has begun or ended, and this client publishes.
-  virtual void send_blocked(bool blocked, const std::string& reason) = 0;
   // The messages in the output that no queue would deliver again.
   struct Unsent {
     std::vector<QueueId> deliveries;  // the queue of each one that needs no ack
@@ -172,19 +177,28 @@ class SocketConnection : public Connection {
   virtual void send_heartbeat() = 0;
   // The client has been silent for too long. This must end the connection.
   virtual void on_heartbeats_missed();
+
+ protected:
+  // Handles the complete requests at the start of `input` for as long as accepts_requests(), and
+  // returns the rest.
+  virtual std::string_view handle_input(std::string_view input) = 0;
+  // How many bytes the request at the start of `rest` still lacks. 0: none, or it is not known.
+  virtual std::size_t missing_bytes(std::string_view /*rest*/) const { return 0; }
+  // One of the outcomes of a numbered publish has come.
+  virtual void on_publish_outcome(const PublishedMail& mail) = 0;
+  // Adds what was collected during the loop iteration to output(), such as confirms.
+  virtual void write_collected() = 0;
+  // An alarm has begun or ended, and this client publishes.
+  virtual void send_blocked(bool blocked, const std::string& reason) = 0;
   // No other loop knows of this connection: it has no consumers and nothing unsettled.
   virtual bool can_move() const = 0;
   virtual void on_leaving_loop() = 0;
   virtual void on_joined_loop() = 0;
 
-  void go_on() override;
   // For a client whose first bytes, `input`, ask for another protocol. This connection ends without
   // a trace, and the successor handles those bytes. REQUIRES: nothing has been written.
   void hand_over(const std::shared_ptr<SocketConnection>& successor, std::string_view input);
   bool accepts_requests() { return !is_paused() && !has_ended() && !output_.holds_request(); }
-  // False if the client has closed its socket while its requests wait. Its kernel would answer a
-  // heartbeat with a reset, which discards those requests.
-  bool takes_heartbeat() const { return output_.empty() && !(input_waits() && has_hung_up()); }
   // Acts on the throttle's verdict about the next request. False: the request has to wait.
   bool passes_throttle(PublishThrottle::Verdict verdict);
   // The fields that do not depend on the protocol.
@@ -193,10 +207,6 @@ class SocketConnection : public Connection {
   ClientOutput output_;
 
  private:
-  friend class SocketReader;
-  friend class SocketWatchdog;
-  friend class WaitingInput;
-
   struct Transferred {
     std::uint64_t bytes = 0;
     std::uint64_t times = 0;
@@ -206,12 +216,7 @@ class SocketConnection : public Connection {
   void on_ready(Socket::Ready what);
   void end_without_closing(const char* reason);
   void end_if_hung_up() final;
-  bool may_read() const;
-  // Input cannot be handled now, and not because of the client.
-  bool input_waits() const;
   void review_large_input();
-  void count_received(std::size_t bytes);
-  void process(std::string_view input);
   void note_lag(Lag lag);
   void report_alarm();
   static void resume_fan_out(Loop& loop, ConnectionId id);
@@ -220,7 +225,6 @@ class SocketConnection : public Connection {
   bool try_write();
   void write_early();
   void write_output();
-  bool replies_exceed_budget() const;
   void account_output();
 
   bool is_moving() const { return is_paused(Pause::kMove); }

@@ -74,7 +74,7 @@ void SocketReader::on_end_of_stream(Transport::Status status) {
     if (input_.kept().size() < before || !connection_.may_read())
       return transport_.socket().read_again();
   }
-  const bool is_lost = status == Transport::Status::kLost || connection_.output_.is_lost();
+  const bool is_lost = status == Transport::Status::kLost || connection_.client_output().is_lost();
   connection_.end(is_lost ? "connection lost" : "closed by the client");
 }
 

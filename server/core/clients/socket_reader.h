@@ -19,6 +19,7 @@ class SocketReader {
 
   ReadPace& pace() { return pace_; }
   const ReadPace& pace() const { return pace_; }
+  int unread_bytes() const { return transport_.socket().unread_bytes(); }
   SocketInput& input() { return input_; }
 
   // Asks for the next read, if the connection accepts input. The read happens in a later call.

@@ -41,7 +41,7 @@ void SocketWatchdog::check() {
     return connection_.end("closed, the client did not answer");
   }
   if (connection_.phase() == ConnectionPhase::kHandshake) return check_handshake();
-  connection_.waiting_input_.review();
+  connection_.waiting_input().review();
   if (connection_.is_open()) check_memory();
   if (!connection_.has_ended()) check_heartbeats();
 }
@@ -61,8 +61,8 @@ bool SocketWatchdog::has_requests_behind_login() {
   // A client that gives up may still send MQTT's DISCONNECT or a line end. Any message is longer.
   constexpr std::size_t kFarewellBytesMax = 4;
   constexpr std::size_t kSampleBytes = 1024;
-  connection_.reader_.read_ahead(kSampleBytes);
-  return connection_.reader_.input().kept().size() > kFarewellBytesMax;
+  connection_.reader().read_ahead(kSampleBytes);
+  return connection_.reader().input().kept().size() > kFarewellBytesMax;
 }
 
 void SocketWatchdog::check_heartbeats() {
@@ -78,8 +78,8 @@ void SocketWatchdog::check_heartbeats() {
   if (interval == 0) return;
   // The client's heartbeats may be unread because reading is paused. If the cause is its own
   // pending output, then it is alive if it takes some of that output or sends more input.
-  if (!connection_.reader_.is_reading()) {
-    const int unread = connection_.transport_->socket().unread_bytes();
+  if (!connection_.reader().is_reading()) {
+    const int unread = connection_.reader().unread_bytes();
     const bool has_sent = std::exchange(unread_bytes_, unread) != unread;
     last_read_ = has_sent || connection_.input_waits() ? now() : std::max(last_read_, last_write_);
   }
@@ -90,8 +90,9 @@ void SocketWatchdog::check_memory() {
   constexpr MonotonicMs kRepliesUnreadMs = 5000;
   constexpr MonotonicMs kLongAlarmMs = 10'000;
 
-  const MonotonicMs unread_ms = connection_.output_.waits_for_socket() ? now() - last_write_ : 0;
-  if (unread_ms >= kRepliesUnreadMs && connection_.output_.has_reply_backlog() &&
+  const MonotonicMs unread_ms =
+      connection_.client_output().waits_for_socket() ? now() - last_write_ : 0;
+  if (unread_ms >= kRepliesUnreadMs && connection_.client_output().has_reply_backlog() &&
       connection_.replies_exceed_budget())
     return close_for_unread_output(unread_ms);
 
@@ -113,11 +114,11 @@ void SocketWatchdog::check_memory() {
         "memory_watermark"));
   }
   constexpr std::uint64_t kIncompleteMin = 256 * 1024;
-  const bool is_silent = connection_.reader_.is_reading() && !connection_.input_waits() &&
+  const bool is_silent = connection_.reader().is_reading() && !connection_.input_waits() &&
                          now() - last_read_ >= kLongAlarmMs;
   // Input that was held back may not have been read yet at the first tick.
   if (std::exchange(was_silent_, is_silent) && is_silent &&
-      connection_.reader_.input().kept().size() + connection_.incomplete_bytes() >=
+      connection_.reader().input().kept().size() + connection_.incomplete_bytes() >=
           kIncompleteMin) {
     return connection_.interrupt(protocol::make_error(
         protocol::ReplyCode::kResourceError,
@@ -131,7 +132,7 @@ void SocketWatchdog::close_for_unread_output(MonotonicMs unread_ms) {
           "connection {} ({}): closed to free memory, because the client has read nothing for {} s "
           "and {} KiB of output are waiting; make it read while it works, or set a prefetch count",
           connection_.name(), connection_.client().user(), unread_ms / 1000,
-          connection_.output_.size() >> 10);
+          connection_.client_output().size() >> 10);
   discard_unsent();
   connection_.interrupt(
       protocol::make_error(protocol::ReplyCode::kResourceError, "too much unread output"));
@@ -141,7 +142,8 @@ void SocketWatchdog::close_for_unread_output(MonotonicMs unread_ms) {
 void SocketWatchdog::discard_unsent() {
   static constexpr std::string_view kBecause =
       "a client that does not use acks had stopped reading, and was disconnected";
-  SocketConnection::Unsent unsent = connection_.find_unsent(connection_.output_.buffer().view());
+  SocketConnection::Unsent unsent =
+      connection_.find_unsent(connection_.client_output().buffer().view());
   std::map<QueueId, std::uint64_t> counts;
   for (const QueueId& queue : unsent.deliveries) ++counts[queue];
   // A partly written message no longer names its consumer, so it counts for the likeliest one.
@@ -149,7 +151,7 @@ void SocketWatchdog::discard_unsent() {
     const std::vector<ConsumerState> all = connection_.consumers();
     if (!unsent.deliveries.empty()) {
       ++counts[unsent.deliveries.front()];
-    } else if (connection_.output_.has_reply_backlog()) {
+    } else if (connection_.client_output().has_reply_backlog()) {
       ++unsent.replies;
     } else if (!all.empty() &&
                std::ranges::all_of(all, [](const ConsumerState& it) { return it.terms.no_ack; })) {

@@ -7,7 +7,7 @@
 
 #include "server/core/clients/socket_connection.h"
 #include "server/core/control/control.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -43,8 +43,8 @@ void WaitingInput::review() {
   const bool has_alarm = !connections_of(connection_.loop()).alarm().empty();
   if (has_alarm && connection_.looks_ahead() && connection_.input_waits()) {
     const std::size_t limit = bytes_read_ahead < kReadAheadBudget ? kReadAheadMax : kReadAheadMin;
-    if (!connection_.output_.replies_wait()) look_ahead(limit);
-    const std::size_t kept = connection_.reader_.input().kept().size();
+    if (!connection_.client_output().replies_wait()) look_ahead(limit);
+    const std::size_t kept = connection_.reader().input().kept().size();
     set_share(std::min(kept, kReadAheadMax));
     is_out_of_sight_ = kept >= limit;
   } else {
@@ -55,20 +55,20 @@ void WaitingInput::review() {
 }
 
 void WaitingInput::look_ahead(std::size_t bytes_max) {
-  connection_.reader_.read_ahead(bytes_max);
-  connection_.reader_.input().inspect(
+  connection_.reader().read_ahead(bytes_max);
+  connection_.reader().input().inspect(
       [this](Buffer& input, std::size_t from) { return connection_.look_ahead(input, from); });
 }
 
 void WaitingInput::look_at_rest() {
   if (!connection_.looks_ahead()) return;
-  const auto unread = static_cast<std::size_t>(connection_.transport_->socket().unread_bytes());
+  const auto unread = static_cast<std::size_t>(connection_.reader().unread_bytes());
   // TLS may have some more in its own buffer.
-  look_ahead(connection_.reader_.input().kept().size() + unread + kReadAheadMax);
+  look_ahead(connection_.reader().input().kept().size() + unread + kReadAheadMax);
 }
 
 void WaitingInput::review_hang_up(bool is_blocked) {
-  if (!connection_.output_.is_lost() && !(is_blocked && connection_.has_hung_up())) return;
+  if (!connection_.client_output().is_lost() && !(is_blocked && connection_.has_hung_up())) return;
   const MonotonicMs now = connection_.loop().now();
   if (give_up_at_ == 0) give_up_at_ = now + kAbandonedWaitMs;
   if (now >= give_up_at_ && connection_.input_waits()) return give_up();
@@ -80,13 +80,15 @@ void WaitingInput::review_hang_up(bool is_blocked) {
   ++abandoned_connections > kAbandonedMax ? give_up() : end_if_owner_of_queues();
 }
 
-// The client's next connection may want to declare the same exclusive queue. That of an MQTT
+// The client's next connection may want to declare the same exclusive queue. That of a
 // session is no obstacle, because the next connection takes the session over.
 void WaitingInput::end_if_owner_of_queues() {
   const ConnectionId id = connection_.id();
   const auto question = [id](Loop& control, const Reply<bool>& reply) {
     const auto* known = control.part<Control>().connections.find(id);
-    const auto is_obstacle = [](const std::string& name) { return !mqtt::client_of_session(name); };
+    const auto is_obstacle = [](const std::string& name) {
+      return !managed_queues->traits_of(name).is_session;
+    };
     reply(control, known != nullptr && std::ranges::any_of(known->exclusive_queues, is_obstacle));
   };
   Loop& loop = connection_.loop();

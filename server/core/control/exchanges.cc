@@ -12,10 +12,10 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/delay_queues.h"
 #include "server/core/control/key_queues.h"
-#include "server/core/control/mqtt_sessions.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/rule_format.h"
 #include "server/core/queues/delayed_message.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/core/queues/message_history.h"
 
 namespace leveret::server {
@@ -249,7 +249,7 @@ void take_exchange(Control& control, Vhost& vhost, const std::string& name, Remo
   vhost.exchanges.erase(at);
   drop_delay_queue(control, vhost, removal->exchanges.back());
   drop_key_queue(control, vhost, removal->exchanges.back());
-  mqtt::note_gone(control, vhost, removal->exchanges.back().spec.name);
+  managed_queues->note_gone(control, vhost, removal->exchanges.back().spec.name);
   control.turn.changed(vhost);
 }
 

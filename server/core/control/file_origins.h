@@ -17,16 +17,6 @@ std::optional<std::uint64_t> first_queue_giving_way(const config::StoredDefiniti
 void note_first_queue_giving_way(Control& control, const config::StoredDefinitions& stored,
                                  const config::Settings& settings, std::uint64_t next_store_id);
 
-// At start: returns this data directory's default of mqtt.literal_dots. The first start decides and
-// stores it. It is false if an earlier release may have served MQTT from this data.
-bool load_literal_dots(Control& control, const config::StoredDefinitions& stored,
-                       const config::Settings& settings, bool has_retained_messages);
-
-// At start: if mqtt.sparkplug differs from the last start, gives the stored MQTT subscriptions the
-// binding keys that new ones get.
-void follow_sparkplug(Control& control, const config::StoredDefinitions& stored,
-                      const config::MqttSettings& settings);
-
 // At start and on reload, before apply_configuration(): what is no longer in the file
 // goes, and the log says so. Exchanges and queues stay, for they may
 // hold messages, and so does what a client has made, too. Without a file, bindings stay as well.

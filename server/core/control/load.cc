@@ -13,7 +13,6 @@
 #include "server/core/control/exchanges.h"
 #include "server/core/control/file_origins.h"
 #include "server/core/control/key_queues.h"
-#include "server/core/control/mqtt_sessions.h"
 #include "server/core/control/non_durable.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
@@ -22,6 +21,7 @@
 #include "server/core/control/vhosts.h"
 #include "server/core/control/waiting_queues.h"
 #include "server/core/durability/lost_and_found.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/core/queues/waiting_queues.h"
 #include "server/runtime/process/log_area.h"
 
@@ -83,7 +83,7 @@ void load_queues(Control& control, const config::StoredDefinitions& stored) {
     Vhost& vhost = require_vhost(control, queue.definition.vhost);
     if (is_waiting_queue(queue.definition.name)) continue;
     if (load_discarded_queue(control, vhost, queue)) continue;
-    if (mqtt::load_ledger(control, vhost, queue)) continue;
+    if (managed_queues->load(control, vhost, queue.definition.name, queue.store_id)) continue;
     if (load_delay_queue(control, vhost, queue) || load_key_queue(control, vhost, queue)) continue;
     QueueDeclaration wanted;
     wanted.vhost = queue.definition.vhost;
@@ -188,7 +188,7 @@ void load_definitions(Control& control, const config::StoredDefinitions& stored,
   load_non_durable_bindings(control, non_durable);
   schedule_auto_deletes(control, non_durable);
   load_origins(control, stored);
-  mqtt::sweep_leftovers(control);
+  managed_queues->after_load(control);
   if (stored.queues.empty() && stored.exchanges.empty() && bindings == 0) return;
   log_of(LogArea::kDefinitions)
       .info("definitions loaded: {} exchanges, {} queues, {} bindings in {} vhosts",

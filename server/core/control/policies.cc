@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "exchange/types/delayed.h"
-#include "server/core/queues/mqtt_names.h"
 #include "server/core/queues/stored_keys.h"
 #include "server/runtime/process/log_area.h"
 
@@ -21,7 +20,7 @@ void use_default_limit(std::uint64_t limit, std::optional<std::int64_t>* setting
 Policies::Policies(const config::Configuration& configuration)
     : policies_(configuration.definitions.policies, configuration.definitions.operator_policies),
       compatibility_(configuration.settings.compatibility),
-      mqtt_(configuration.settings.mqtt),
+      subscription_limits_(managed_queues->default_limits(configuration.settings)),
       discarded_(configuration.settings.discarded) {}
 
 Policies::Policies(const config::Catalog& catalog, const config::Settings& settings) {
@@ -46,11 +45,11 @@ void Policies::set_held_alternates(const std::vector<config::AlternateHold>& hol
 bool Policies::follow_settings(const config::Settings& settings) {
   const auto used = [this] {
     return std::tuple(compatibility_.overflow_drops, compatibility_.rabbitmq4_quorum_queues,
-                      mqtt_.session_max_messages, mqtt_.session_max_bytes, discarded_.max_age_ms);
+                      subscription_limits_, discarded_.max_age_ms);
   };
   const auto before = used();
   compatibility_ = settings.compatibility;
-  mqtt_ = settings.mqtt;
+  subscription_limits_ = managed_queues->default_limits(settings);
   discarded_ = settings.discarded;
   return used() != before;
 }
@@ -79,9 +78,9 @@ config::EffectiveQueue Policies::without_hold(const Vhost& vhost, const std::str
                               policies_.match_operator(vhost.name, target, name));
   result.settings.overflow_drops = compatibility_.overflow_drops;
   if (from_arguments.type != config::QueueType::kStream &&
-      (mqtt::client_of_session(name) || name.starts_with(mqtt::kGroupPrefix))) {
-    use_default_limit(mqtt_.session_max_messages, &result.settings.max_length);
-    use_default_limit(mqtt_.session_max_bytes, &result.settings.max_length_bytes);
+      managed_queues->traits_of(name).is_subscription) {
+    use_default_limit(subscription_limits_.first, &result.settings.max_length);
+    use_default_limit(subscription_limits_.second, &result.settings.max_length_bytes);
   }
   if (compatibility_.rabbitmq4_quorum_queues) config::use_rabbitmq4_defaults(&result);
   return result;

@@ -10,6 +10,7 @@
 #include "config/model/policy.h"
 #include "config/yaml/yaml_loader.h"
 #include "server/core/control/vhost.h"
+#include "server/core/queues/managed_queues.h"
 
 namespace leveret::server {
 
@@ -50,7 +51,7 @@ class Policies {
   std::map<std::pair<std::string, std::string>, std::string>
       held_alternates_;  // by vhost and exchange
   config::Compatibility compatibility_;
-  config::MqttSettings mqtt_;
+  ManagedQueues::Limits subscription_limits_ = managed_queues->default_limits({});
   config::DiscardedSettings discarded_;
 };
 

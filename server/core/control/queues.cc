@@ -7,11 +7,10 @@
 #include "config/model/refusals.h"
 #include "server/core/control/definition_events.h"
 #include "server/core/control/discarded_queues.h"
-#include "server/core/control/mqtt_sessions.h"
 #include "server/core/control/rows.h"
 #include "server/core/control/shovel_queues.h"
 #include "server/core/queues/home_queues.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -87,11 +86,10 @@ std::uint16_t choose_home(Control& control, const QueueDeclaration& wanted) {
   return control.homes.choose_home(client->declarer, wanted.loop, is_temporary);
 }
 
-// The queues of an MQTT session live on the loop of its client id, whoever creates them.
+// An affinity overrides the choice of whoever creates the queue.
 std::uint16_t final_home(const Control& control, const QueueDeclaration& wanted) {
-  std::optional<std::string_view> client_id = mqtt::client_of_session(wanted.name);
-  if (!client_id) client_id = mqtt::client_of_ledger(wanted.name);
-  return client_id ? mqtt::home_of_client(*client_id, control.loop.loops().count()) : wanted.loop;
+  const auto affinity = managed_queues->traits_of(wanted.name).affinity;
+  return affinity ? loop_of_affinity(*affinity, control.loop.loops().count()) : wanted.loop;
 }
 
 void undo_create(Control& control, Vhost& vhost, const std::string& name) {
@@ -255,7 +253,7 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   control.turn.changed(vhost);
   std::vector<exchange::Binding> bindings = vhost.routes.remove_queue(name);
   if (is_visible) emit_queue_deleted(control.turn, vhost, name, type, bindings);
-  if (mqtt::client_of_session(name)) mqtt::note_gone(control, vhost, name);
+  if (managed_queues->traits_of(name).is_session) managed_queues->note_gone(control, vhost, name);
   return bindings;
 }
 

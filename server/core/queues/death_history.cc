@@ -6,7 +6,7 @@
 
 #include "protocol/amqp10/header_mapping.h"
 #include "queue/message_editor.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/managed_queues.h"
 
 namespace leveret::server {
 namespace {
@@ -90,8 +90,10 @@ bool any_cycle_queue(FieldTable headers, std::uint8_t own_deaths, const Predicat
     if (!entry) continue;
     if (own_deaths != UINT8_MAX && own_deaths-- == 0) return false;
     const std::string_view queue = entry->string_or("queue");
-    // In an MQTT queue the broker rejects what it cannot send, and would do so in every round.
-    if (entry->string_or("reason") == "rejected" && !mqtt::is_subscriber_queue(queue)) return false;
+    // In a subscription, the broker rejects what it cannot send, and would do so in every round.
+    if (entry->string_or("reason") == "rejected" &&
+        !managed_queues->traits_of(queue).is_subscription)
+      return false;
     if (matches(queue)) return true;
   }
   return false;

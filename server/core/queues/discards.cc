@@ -6,7 +6,7 @@
 #include "server/core/queues/discard_keeper.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/loop_routes.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/core/queues/stored_keys.h"
 
 namespace leveret::server {
@@ -50,7 +50,7 @@ bool is_intended(const QueueIdentity& queue, const config::QueueSettings& settin
     case DiscardReason::kRejected:
       return is_temporary;
     case DiscardReason::kQueueDeleted:
-      return is_temporary || mqtt::client_of_session(queue.name).has_value();
+      return is_temporary || managed_queues->traits_of(queue.name).is_session;
     case DiscardReason::kDuplicate:
     case DiscardReason::kPurged:
       return true;

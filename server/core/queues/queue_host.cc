@@ -14,7 +14,7 @@
 #include "server/core/queues/effects_lease.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/loss_register.h"
-#include "server/core/queues/mqtt_qos0_rule.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/core/queues/paging.h"
 #include "server/core/queues/pending_deletion.h"
 #include "server/core/queues/queue_dispatcher.h"
@@ -49,8 +49,7 @@ QueueHost::QueueHost(Loop& loop, QueueIdentity identity, const config::QueueSett
     dispatcher_ = std::make_unique<StreamDispatcher>(loop_, *this, *stream_);
   } else {
     dispatcher_ = std::make_unique<QueueDispatcher>(loop_, *this);
-    if (auto rule = mqtt::make_qos0_rule(loop_, identity_))
-      core_.limits().set_expendable_rule(std::move(rule));
+    managed_queues->prepare(loop_, *this);
   }
   review_keeping(settings);
   if (restored) restore(std::move(*restored));

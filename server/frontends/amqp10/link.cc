@@ -27,10 +27,10 @@ struct Link::Request {
 
 Link::Link(Session& session, const wire::Attach& attach)
     : session_(session),
-      name_(attach.name),
       max_message_size_(attach.max_message_size),
       handle_(attach.handle),
       settle_mode_(attach.snd_settle_mode),
+      name_(attach.name),
       is_incoming_(attach.role == wire::Role::kSender) {}
 
 Link::~Link() = default;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -67,13 +68,26 @@ class Link : public std::enable_shared_from_this<Link> {
   // Appends this link. REQUIRES: is_attached().
   virtual void describe(Amqp10Details::Session* details) const = 0;
 
+  // What the Session does with a link.
+
+  enum class State : std::uint8_t { kAttaching, kAttached, kEnding, kDetachSent };
+  State state() const { return state_; }
+  void begin_ending() { state_ = std::max(state_, State::kEnding); }
+  // `encoded`: the attach.
+  void open(std::string_view encoded);
+  void detach(Ending ending);
+  void release_once(Ending ending, const std::function<void()>& done);
+  virtual void take_flow(const wire::Flow& flow) = 0;
+  // Drops the messages that are only partly received or sent.
+  virtual void drop_unfinished() = 0;
+  // The session or the connection ends, and is about to cancel all consumers and to requeue their
+  // messages. This must not wait for anything.
+  virtual void on_session_ending() {}
+
  protected:
   // Must lead to accept() or fail(), at once or through operations that hold the input back. It
   // runs inside with_permissions(), but their callbacks do not.
   virtual void start() = 0;
-  // The session or the connection ends, and is about to cancel all consumers and to requeue their
-  // messages. This must not wait for anything.
-  virtual void on_session_ending() {}
   // Gives up what the link holds, and calls done(), at once or through operations that hold the
   // input back. The broker's detach or end follows. This is not called when the connection ends.
   virtual void release(Ending /*ending*/, const std::function<void()>& done) { done(); }
@@ -82,35 +96,25 @@ class Link : public std::enable_shared_from_this<Link> {
   wire::Attach answer() const;
   void accept(const wire::Attach& attach);
 
- private:
-  friend class IncomingLink;
-  friend class OutgoingLink;
-  friend class Session;
-
-  enum class State : std::uint8_t { kAttaching, kAttached, kEnding, kDetachSent };
-  struct Request;
-
   Link(Session& session, const wire::Attach& attach);
-  // `encoded`: the attach.
-  void open(std::string_view encoded);
-  void detach(Ending ending);
-  void release_once(Ending ending, const std::function<void()>& done);
   void describe_link(Amqp10Details::Link* details) const;
-  virtual void on_accepted() {}
-  virtual void take_flow(const wire::Flow& flow) = 0;
-  // Drops the messages that are only partly received or sent.
-  virtual void drop_unfinished() = 0;
 
   Session& session_;
-  const std::string name_;
-  std::optional<std::string> address_;
-  std::unique_ptr<Request> request_;  // null once it is answered
-  std::unique_ptr<Error> error_;
   std::uint64_t max_message_size_;  // of the receiving side, in bytes; 0: no limit
   const std::uint32_t handle_;
   std::uint32_t delivery_count_ = 0;
   std::uint32_t credit_ = 0;
   wire::SenderSettleMode settle_mode_;
+
+ private:
+  struct Request;
+
+  virtual void on_accepted() {}
+
+  const std::string name_;
+  std::optional<std::string> address_;
+  std::unique_ptr<Request> request_;  // null once it is answered
+  std::unique_ptr<Error> error_;
   const bool is_incoming_;
   bool is_released_ = false;
   State state_ = State::kAttaching;
@@ -135,6 +139,14 @@ class IncomingLink : public Link {
   // Grants more credit or takes it back, as far as that is due. False: some is withheld.
   bool review_credit();
 
+  // False: the frame has to wait in the input.
+  bool admits(const wire::Transfer& transfer, std::size_t bytes);
+  void take_transfer(const wire::Transfer& transfer, std::string_view payload);
+  // The vhost's queues or exchanges have changed.
+  virtual void review_target() {}
+  virtual bool is_coordinator() const { return false; }
+  bool publishes() const { return publishes_; }
+
  protected:
   // `max_message_size`: in bytes. Only a link that `publishes` is subject to alarms and rate
   // limits.
@@ -148,24 +160,16 @@ class IncomingLink : public Link {
   virtual void on_lost() {}
   // False withholds credit. It is asked again after each outcome, and twice a second.
   virtual bool takes_more() { return true; }
-  // The vhost's queues or exchanges have changed.
-  virtual void review_target() {}
-  virtual bool is_coordinator() const { return false; }
   // Sends the outcome, unless the client has settled the delivery.
   void settle(const IncomingDelivery& delivery, wire::DeliveryState outcome);
 
  private:
-  friend class Session;
-
   enum class Lowering : std::uint8_t {
     kNever,
     kDone,     // credit was taken back at some time
     kIgnored,  // and the client went on without limit
   };
 
-  // False: the frame has to wait in the input.
-  bool admits(const wire::Transfer& transfer, std::size_t bytes);
-  void take_transfer(const wire::Transfer& transfer, std::string_view payload);
   MaybeError begin_delivery(const wire::Transfer& transfer);
   MaybeError join_transaction(std::string_view txn_id);
   MaybeError check_transfer(const wire::Transfer& transfer, std::size_t bytes) const;

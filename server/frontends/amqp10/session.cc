@@ -78,7 +78,7 @@ bool Session::must_follow_publishes(const wire::Value& performative) const {
   const auto publishes = [](const auto& entry) {
     if (!entry.second->is_incoming()) return false;
     const auto& link = static_cast<const IncomingLink&>(*entry.second);
-    return link.publishes_ || link.is_coordinator();
+    return link.publishes() || link.is_coordinator();
   };
   const Descriptor kind = performative.descriptor();
   if (kind == Descriptor::kEnd) return std::ranges::any_of(links_, publishes);
@@ -180,7 +180,7 @@ void Session::on_detach(const wire::Value& performative) {
   const auto at = links_.find(detach.handle);
   // A client may both answer the broker's detach and close the link by itself.
   if (at == links_.end()) return;
-  if (at->second->state_ == Link::State::kDetachSent) return remove_link(detach.handle);
+  if (at->second->state() == Link::State::kDetachSent) return remove_link(detach.handle);
   at->second->detach(detach.closed ? Link::Ending::kClosed : Link::Ending::kDetached);
 }
 
@@ -293,8 +293,7 @@ void Session::release_links(std::uint32_t from_handle, const std::function<void(
 void Session::cancel_consumers(Connection::LoopSet* loops) {
   if (state_ >= State::kCancelled) return;
   state_ = State::kCancelled;
-  for (const auto& [handle, link] : links_)
-    link->state_ = std::max(link->state_, Link::State::kEnding);
+  for (const auto& [handle, link] : links_) link->begin_ending();
   for (const auto& [handle, link] : links_) link->drop_unfinished();
   for (const auto& [handle, link] : links_) link->on_session_ending();
   consumers_.cancel_all(loops);

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "server/core/clients/mqtt_session.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 
 namespace leveret::server::mqtt {
 

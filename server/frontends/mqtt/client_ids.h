@@ -13,7 +13,7 @@
 namespace leveret::server::mqtt {
 
 // The client ids whose home is one loop: the connection that has each, and its will. See
-// home_of_client(). A will is stored from CONNECT until it is dropped, or its message is durable.
+// loop_of_affinity(). A will is stored from CONNECT until it is dropped, or its message is durable.
 //
 // Home loop: the one that has it as a part.
 class ClientIds {

@@ -8,28 +8,29 @@
 #include "protocol/mqtt/encoder.h"
 #include "server/core/clients/authentication.h"
 #include "server/core/clients/incoming_publish.h"
-#include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/names.h"
 #include "server/frontends/mqtt/client_ids.h"
 #include "server/frontends/mqtt/inbound.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 #include "server/frontends/mqtt/sys_topics.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server::mqtt {
 
-ConnectSteps::ConnectSteps(MqttConnection& connection, const wire::Frame& frame)
-    : connection_(connection), body_(frame.body), flags_(frame.flags) {}
+ConnectSteps::ConnectSteps(MqttConnection& connection, SessionState& state,
+                           const wire::Frame& frame)
+    : connection_(connection), state_(state), body_(frame.body), flags_(frame.flags) {}
 
 void ConnectSteps::start() {
   const wire::Fault fault = wire::decode_connect({.flags = flags_, .body = body_}, &packet_);
-  Agreement& agreed = connection_.agreed_;
+  Agreement& agreed = state_.agreed;
   agreed.version = packet_.version;
   agreed.is_bridge = packet_.is_bridge;
   // Before version 5, a malformed CONNECT gets no answer.
   if (!fault || agreed.version == wire::Version::k5 || fault.reason == Reason::kUnsupportedVersion)
-    connection_.stage_ = MqttConnection::Stage::kConnecting;
+    state_.stage = Stage::kConnecting;
   if (!connection_.accepts(fault)) return;
 
   const config::MqttSettings& options = connection_.options();
@@ -68,7 +69,7 @@ bool ConnectSteps::choose_client_id() {
     const Loop& loop = connection_.loop();
     do {
       id = random_name("m");
-    } while (home_of_client(id, loop.loops().count()) != loop.index());
+    } while (loop_of_affinity(id, loop.loops().count()) != loop.index());
   }
   connection_.client().set_client_id(std::move(id));
   return true;
@@ -128,8 +129,8 @@ void ConnectSteps::open_vhost() {
 
 void ConnectSteps::drop_sys_will() {
   if (!packet_.will || !is_sys_topic(packet_.will->topic)) return;
-  connection_.agreed_.has_bridge_will = is_bridge_state(packet_.will->topic);
-  if (!connection_.agreed_.has_bridge_will) {
+  state_.agreed.has_bridge_will = is_bridge_state(packet_.will->topic);
+  if (!state_.agreed.has_bridge_will) {
     log_of(LogArea::kAuth)
         .warn("connection {} (MQTT client '{}'): the will is dropped: {}", connection_.name(),
               connection_.client_id(), kSysRefusalText);
@@ -157,7 +158,7 @@ void ConnectSteps::check_access() {
                     options.exchange, terms_.vhost, exchange::exchange_type_name(info->type)));
   }
   const TopicStyle style(info->type != exchange::ExchangeType::kMqttTopic, options);
-  connection_.agreed_.style = style;
+  state_.agreed.style = style;
   if (const auto& will = packet_.will) {
     std::string key;
     std::string properties;
@@ -175,7 +176,7 @@ void ConnectSteps::check_access() {
   terms_.connection = connection_.id();
   terms_.clean_start = packet_.clean_start;
   terms_.quorum = options.quorum_queues;
-  terms_.expiry_s = connection_.agreed_.expiry_s;
+  terms_.expiry_s = state_.agreed.expiry_s;
   // A client that only publishes needs no queue, but must not end another user's session.
   const std::string queue = session_queue_name(terms_.client_id);
   ErrorResult refusal = client.access().configure_queue(queue);
@@ -184,7 +185,7 @@ void ConnectSteps::check_access() {
     return connection_.fail(Reason::kNotAuthorized, refusal->text);
   terms_.refusal_if_present = std::move(refusal);
 
-  const std::uint16_t home = home_of_client(terms_.client_id, connection_.loop().loops().count());
+  const std::uint16_t home = loop_of_affinity(terms_.client_id, connection_.loop().loops().count());
   is_moving_ = connection_.move_towards(home, /*repeat_request=*/false);
   if (!is_moving_) take_over();
 }
@@ -195,9 +196,9 @@ void ConnectSteps::go_on_at_home() {
 
 void ConnectSteps::take_over() {
   Loop& loop = connection_.loop();
-  if (home_of_client(terms_.client_id, loop.loops().count()) != loop.index())
+  if (loop_of_affinity(terms_.client_id, loop.loops().count()) != loop.index())
     return connection_.fail(Reason::kServerUnavailable, "the session's event loop was not reached");
-  connection_.has_client_id_ = true;
+  state_.has_client_id = true;
   predecessor_ = loop.part<ClientIds>().claim({terms_.vhost, terms_.client_id}, connection_.id());
   constexpr int kPollsMax = 1000;
   await_predecessor(kPollsMax);
@@ -212,7 +213,7 @@ void ConnectSteps::await_predecessor(int polls_left) {
     return connection_.pause_for(kPollMs,
                                  [this, polls_left] { await_predecessor(polls_left - 1); });
   end_predecessor();
-  connection_.is_in_takeover_ = connection_.loop().part<ClientIds>().is_behind_draining(
+  state_.is_in_takeover = connection_.loop().part<ClientIds>().is_behind_draining(
       {terms_.vhost, terms_.client_id}, connection_.id());
   open_stored_session();
 }
@@ -241,8 +242,8 @@ void ConnectSteps::on_session_opened(const SessionQueues& queues) {
     if (++attempts_ < kOpenAttempts) return open_stored_session();
     return connection_.fail(Reason::kServerUnavailable, "the session's queue has been deleted");
   }
-  connection_.agreed_.is_stored = true;
-  if (queues.ledger) connection_.ledger_ = std::make_unique<Ledger>(connection_, *queues.ledger);
+  state_.agreed.is_stored = true;
+  if (queues.ledger) state_.ledger = std::make_unique<Ledger>(connection_, *queues.ledger);
   connection_.subscriptions().resume(queues.bindings, [this] { replace_will(); });
 }
 
@@ -255,9 +256,9 @@ void ConnectSteps::replace_will() {
     return connection_.pause_for(kPollMs, [this] { replace_will(); });
   const auto& will = packet_.will;
   if (!will) return await_ledger();
-  connection_.will_ = std::make_unique<Will>(
-      Will{std::string(will->topic), std::string(will->payload), std::string(will->properties),
-           will->qos, will->retain, packet_.will_delay_s});
+  state_.will = std::make_unique<Will>(Will{std::string(will->topic), std::string(will->payload),
+                                            std::string(will->properties), will->qos, will->retain,
+                                            packet_.will_delay_s});
   // A full disk may delay the write, and this client may be the subscriber that frees space.
   if (store_is_full(loop)) {
     ids.store_will(connection_.will_to_store(), {});
@@ -291,7 +292,7 @@ void ConnectSteps::impose_keep_alive(std::string* properties) {
   if (max_s == 0 || (packet_.keep_alive_s != 0 && packet_.keep_alive_s <= max_s)) return;
   // An older client cannot be told, so it would be closed whenever it has nothing to send.
   if (packet_.version != wire::Version::k5) return connection_.enable_tcp_keep_alive(max_s);
-  connection_.agreed_.keep_alive_s = max_s;
+  state_.agreed.keep_alive_s = max_s;
   wire::append_property(properties, {wire::PropertyId::kServerKeepAlive, max_s});
 }
 
@@ -311,7 +312,7 @@ void ConnectSteps::accept() {
   wire::write_connack(connection_.output().buffer(), agreed.version, Reason::kSuccess,
                       session_present_, properties);
   connection_.touch_output();
-  connection_.stage_ = MqttConnection::Stage::kConnected;
+  state_.stage = Stage::kConnected;
   connection_.log_event(fmt::format("user '{}' opened vhost '{}', MQTT client '{}'",
                                     connection_.client().user(), terms_.vhost, terms_.client_id));
   connection_.outbound().start();

@@ -4,11 +4,12 @@
 #include <string>
 
 #include "protocol/mqtt/decoder.h"
-#include "server/core/clients/mqtt_session.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 
 namespace leveret::server::mqtt {
 
 class MqttConnection;
+struct SessionState;
 
 // The steps from CONNECT to CONNACK. Each either calls the next, waits for an answer, or ends the
 // connection. The session is touched only after the client has passed every check.
@@ -17,7 +18,7 @@ class MqttConnection;
 class ConnectSteps {
  public:
   // Copies the packet.
-  ConnectSteps(MqttConnection& connection, const protocol::mqtt::Frame& frame);
+  ConnectSteps(MqttConnection& connection, SessionState& state, const protocol::mqtt::Frame& frame);
 
   void start();
   // After the move to the loop of the client id. Does nothing at other times.
@@ -43,6 +44,7 @@ class ConnectSteps {
   void accept();
 
   MqttConnection& connection_;
+  SessionState& state_;
   const std::string body_;
   const std::uint8_t flags_;
   protocol::mqtt::Connect packet_;  // views into body_

@@ -9,8 +9,8 @@
 #include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
 #include "queue/message_view.h"
-#include "server/core/clients/mqtt_session.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 #include "server/frontends/mqtt/sys_topics.h"
 
 namespace leveret::server::mqtt {

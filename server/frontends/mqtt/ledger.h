@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "protocol/field_table.h"
-#include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/socket_connection.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 
 namespace leveret::server::mqtt {
 

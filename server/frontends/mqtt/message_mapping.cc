@@ -16,8 +16,8 @@
 #include "protocol/utf8.h"
 #include "queue/message_editor.h"
 #include "queue/message_view.h"
-#include "server/core/clients/mqtt_session.h"
 #include "server/core/gather/gather_options.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 
 namespace leveret::server::mqtt {
 namespace {

@@ -16,16 +16,12 @@
 namespace leveret::server {
 
 void add_mqtt_part(Loop& loop, bool is_clustered) {
-  auto& ids = loop.add_part<mqtt::ClientIds>(loop, is_clustered);
-  loop.add_part<mqtt::SessionListener>().on_deleted = [&ids](const std::string& vhost,
-                                                             const std::string& client_id) {
-    ids.review_delay({vhost, client_id});
-  };
+  loop.add_part<mqtt::ClientIds>(loop, is_clustered);
 }
 
 void restore_mqtt_wills(Loop& control) {
   for (mqtt::StoredWill& found : mqtt::read_stored_wills(control.loops())) {
-    const std::uint16_t home = mqtt::home_of_client(found.owner.client_id, control.loops().count());
+    const std::uint16_t home = loop_of_affinity(found.owner.client_id, control.loops().count());
     control.send(home, Task([stored = std::move(found)](Loop& loop) mutable {
                    loop.part<mqtt::ClientIds>().restore_will(std::move(stored));
                  }));
@@ -61,8 +57,8 @@ Inbound& MqttConnection::inbound() {
 // Input.
 
 std::string_view MqttConnection::handle_input(std::string_view input) {
-  if (stage_ == Stage::kConnecting && !is_paused()) connect_->go_on_at_home();
-  while (stage_ != Stage::kConnecting && accepts_requests()) {
+  if (state_.stage == Stage::kConnecting && !is_paused()) connect_->go_on_at_home();
+  while (state_.stage != Stage::kConnecting && accepts_requests()) {
     const wire::Frame frame = wire::peek_frame(input);
     if (frame.status == wire::Frame::Status::kNoHeader || !admits(frame, input.size()) ||
         frame.status == wire::Frame::Status::kNoBody) {
@@ -86,8 +82,8 @@ std::size_t MqttConnection::look_ahead(Buffer& input, std::size_t from) {
   for (wire::Frame frame = wire::peek_frame(rest); frame.status == wire::Frame::Status::kComplete;
        frame = wire::peek_frame(rest)) {
     if (frame.type == wire::PacketType::kDisconnect) {
-      if (will_ && discards_will(frame)) {
-        will_.reset();
+      if (state_.will && discards_will(frame)) {
+        state_.will.reset();
         loop().part<ClientIds>().discard_will({client().vhost_name(), client_id()}, {});
       }
       break;
@@ -110,15 +106,15 @@ std::size_t MqttConnection::look_ahead(Buffer& input, std::size_t from) {
 
 bool MqttConnection::discards_will(const wire::Frame& frame) const {
   wire::Disconnect disconnect;
-  return !wire::decode_disconnect(frame, agreed_.version, &disconnect) &&
+  return !wire::decode_disconnect(frame, state_.agreed.version, &disconnect) &&
          disconnect.reason == Reason::kSuccess &&
-         (agreed_.expiry_s != 0 || disconnect.session_expiry_s.value_or(0) == 0);
+         (state_.agreed.expiry_s != 0 || disconnect.session_expiry_s.value_or(0) == 0);
 }
 
 bool MqttConnection::admits(const wire::Frame& frame, std::size_t received) {
   if (frame.status == wire::Frame::Status::kMalformed)
     return accepts({Reason::kMalformedPacket, "a packet's length has more than four bytes"});
-  if (stage_ == Stage::kNew) {
+  if (state_.stage == Stage::kNew) {
     if (frame.type != wire::PacketType::kConnect)
       return accepts({Reason::kProtocolError, "the first packet is not CONNECT"});
     if (frame.size <= options().packet_max_before_login) return true;
@@ -134,19 +130,20 @@ bool MqttConnection::admits(const wire::Frame& frame, std::size_t received) {
 }
 
 bool MqttConnection::accepts(const wire::Fault& fault) {
+  loop_->assert_home();
   if (fault) fail(fault.reason, fault.text);
   return !fault;
 }
 
 bool MqttConnection::handle_packet(const wire::Frame& frame) {
   using enum wire::PacketType;
-  const wire::Version version = agreed_.version;
+  const wire::Version version = state_.agreed.version;
   if (frame.type == kPublish) {
     wire::Publish publish;
     if (!accepts(wire::decode_publish(frame, version, &publish))) return false;
-    return is_in_takeover_ ? publish_after_takeover(publish) : inbound().on_publish(publish);
+    return state_.is_in_takeover ? publish_after_takeover(publish) : inbound().on_publish(publish);
   }
-  if (stage_ == Stage::kDraining) [[unlikely]] {
+  if (state_.stage == Stage::kDraining) [[unlikely]] {
     frame.type == kDisconnect ? end("closed by the client") : skip_request();
     return true;
   }
@@ -167,8 +164,8 @@ bool MqttConnection::handle_packet(const wire::Frame& frame) {
   } else if (frame.type == kDisconnect) {
     wire::Disconnect disconnect;
     if (accepts(wire::decode_disconnect(frame, version, &disconnect))) on_disconnect(disconnect);
-  } else if (stage_ == Stage::kNew) {
-    connect_ = std::make_unique<ConnectSteps>(*this, frame);
+  } else if (state_.stage == Stage::kNew) {
+    connect_ = std::make_unique<ConnectSteps>(*this, state_, frame);
     connect_->start();
   } else {
     fail(Reason::kProtocolError,
@@ -185,8 +182,8 @@ bool MqttConnection::publish_after_takeover(const wire::Publish& publish) {
     pause_for(kPollMs, [] {});
     return false;
   }
-  is_in_takeover_ = stage_ == Stage::kDraining;
-  if (!is_in_takeover_ || publish.qos < 2) return inbound().on_publish(publish);
+  state_.is_in_takeover = state_.stage == Stage::kDraining;
+  if (!state_.is_in_takeover || publish.qos < 2) return inbound().on_publish(publish);
   // The client repeats a QoS 2 message in its session, so it would arrive twice.
   skip_request();
   return inbound().skip(publish);
@@ -203,7 +200,7 @@ void MqttConnection::skip_request() {
 
 std::function<void()> MqttConnection::refusal_for_outage() {
   loop_->assert_home();
-  if (stage_ != Stage::kConnecting) return {};
+  if (state_.stage != Stage::kConnecting) return {};
   return [this] { fail(Reason::kServerUnavailable, kAuthUnavailableText); };
 }
 
@@ -214,19 +211,19 @@ void MqttConnection::later(std::function<void()> task) {
 
 void MqttConnection::on_joined_loop() {
   later([this] {
-    if (stage_ == Stage::kConnecting) connect_->go_on_at_home();
+    if (state_.stage == Stage::kConnecting) connect_->go_on_at_home();
   });
 }
 
 // SocketConnection allows two and a half intervals of silence, and MQTT one and a half.
 MonotonicMs MqttConnection::heartbeat_interval_ms() const {
-  return stage_ == Stage::kConnected ? MonotonicMs{agreed_.keep_alive_s} * 600 : 0;
+  return state_.stage == Stage::kConnected ? MonotonicMs{state_.agreed.keep_alive_s} * 600 : 0;
 }
 
 // The client's PINGREQ may be behind more messages than the broker can read during an alarm.
 // Without an answer, the client would reconnect and lose those messages.
 void MqttConnection::send_heartbeat() {
-  if (agreed_.keep_alive_s == 0 || !waiting_input().is_out_of_sight()) return;
+  if (state_.agreed.keep_alive_s == 0 || !waiting_input().is_out_of_sight()) return;
   wire::write_pingresp(output().buffer());
   touch_output();
 }
@@ -234,19 +231,19 @@ void MqttConnection::send_heartbeat() {
 void MqttConnection::on_heartbeats_missed() {
   fail(Reason::kKeepAliveTimeout,
        fmt::format("the client has not sent a packet within its keep-alive of {} s",
-                   agreed_.keep_alive_s));
+                   state_.agreed.keep_alive_s));
 }
 
 void MqttConnection::change_definitions(SessionChange change, Callback<SessionQueues> then) {
   loop_->assert_home();
-  change.is_stored = agreed_.is_stored;
-  change.needs_ledger &= agreed_.is_stored;
+  change.is_stored = state_.agreed.is_stored;
+  change.needs_ledger &= state_.agreed.is_stored;
   change.quorum = options().quorum_queues;
   change_session(*this, std::move(change),
                  [this, then = std::move(then)](const SessionQueues& queues) {
-                   if (queues.ledger && !ledger_) {
-                     ledger_ = std::make_unique<Ledger>(*this, *queues.ledger);
-                     ledger_->take_restored();
+                   if (queues.ledger && !state_.ledger) {
+                     state_.ledger = std::make_unique<Ledger>(*this, *queues.ledger);
+                     state_.ledger->take_restored();
                    }
                    then(queues);
                  });
@@ -264,15 +261,15 @@ void MqttConnection::on_consumer_cancelled(const CancelMail& mail) {
   if (has_left_session_ || (mail.consumer != 0 && channel_.find(mail.consumer) == nullptr)) return;
   // The end of the session cuts the will's delay short.
   const SessionQueue session = subscriptions_.session_queue();
-  if (will_ && (!session || session.is_leaving())) will_->delay_s = 0;
+  if (state_.will && (!session || session.is_leaving())) state_.will->delay_s = 0;
   fail(Reason::kAdministrativeAction,
        "a queue of the session was deleted, or the user may no longer read it");
 }
 
 void MqttConnection::write_collected() {
-  if (stage_ != Stage::kConnected) {
+  if (state_.stage != Stage::kConnected) {
     // Nobody reads these, but too many pending ones would hold the input.
-    if (stage_ == Stage::kDraining && inbound_) inbound_->write_acks();
+    if (state_.stage == Stage::kDraining && inbound_) inbound_->write_acks();
     return;
   }
   connect_.reset();
@@ -280,7 +277,7 @@ void MqttConnection::write_collected() {
   if (inbound_) inbound_->write_acks();
   output_.note_unasked(size_before);
   outbound_.flush(output_.is_full());
-  if (ledger_) ledger_->flush();
+  if (state_.ledger) state_.ledger->flush();
 }
 
 void MqttConnection::describe_handshake(ConnectionState* state) const {
@@ -291,49 +288,49 @@ void MqttConnection::describe_handshake(ConnectionState* state) const {
                                  .string("connection_name", client_id())
                                  .take();
   state->frame_max = packet_max();
-  state->heartbeat_s = agreed_.keep_alive_s;
+  state->heartbeat_s = state_.agreed.keep_alive_s;
 }
 
 std::optional<ConnectionState> MqttConnection::report() {
   loop_->assert_home();
-  if (stage_ != Stage::kConnected) return std::nullopt;
+  if (state_.stage != Stage::kConnected) return std::nullopt;
   ConnectionState state = report_common();
   describe_handshake(&state);
   ChannelState& only = state.channels.emplace_back();
   if (inbound_) inbound_->report(&only);
   channel_.report(&only);
   only.created_at = created_at_;
-  only.prefetch = agreed_.send_quota;
+  only.prefetch = state_.agreed.send_quota;
   return state;
 }
 
 void MqttConnection::describe(ClientDetails* details) {
   loop_->assert_home();
-  details->mqtt =
-      MqttDetails{client_id(), options().exchange, agreed_.clean_start, agreed_.expiry_s};
-  if (!will_) return;
-  details->mqtt->will =
-      WillDetails{will_->topic, will_->payload.size(), will_->qos, will_->retain, will_->delay_s};
+  details->mqtt = MqttDetails{client_id(), options().exchange, state_.agreed.clean_start,
+                              state_.agreed.expiry_s};
+  if (!state_.will) return;
+  details->mqtt->will = WillDetails{state_.will->topic, state_.will->payload.size(),
+                                    state_.will->qos, state_.will->retain, state_.will->delay_s};
 }
 
 // The end.
 
 void MqttConnection::close_by_server(const protocol::AmqpError& error) {
   loop_->assert_home();
-  if (stage_ < Stage::kConnected) return fail(Reason::kServerUnavailable, error.text);
+  if (state_.stage < Stage::kConnected) return fail(Reason::kServerUnavailable, error.text);
   fail(is_interrupted() ? Reason::kServerShuttingDown : Reason::kAdministrativeAction, error.text);
 }
 
 void MqttConnection::fail(Reason reason, std::string_view text) {
   loop_->assert_home();
-  if (has_ended() || stage_ == Stage::kClosing) return;
+  if (has_ended() || state_.stage == Stage::kClosing) return;
   const bool is_routine =
       reason == Reason::kSessionTakenOver || reason == Reason::kServerShuttingDown;
   log_of(LogArea::kConnection)
       .log(is_routine ? spdlog::level::info : spdlog::level::err,
            "connection {} (MQTT client '{}'): {}", name(), client_id(), text);
-  if (client().throttle().holds() || stage_ == Stage::kDraining ||
-      (reason == Reason::kSessionTakenOver && stage_ == Stage::kConnected && has_hung_up())) {
+  if (client().throttle().holds() || state_.stage == Stage::kDraining ||
+      (reason == Reason::kSessionTakenOver && state_.stage == Stage::kConnected && has_hung_up())) {
     log_of(LogArea::kConnection)
         .warn("connection {} (MQTT client '{}'): its waiting requests are dropped", name(),
               client_id());
@@ -341,13 +338,13 @@ void MqttConnection::fail(Reason reason, std::string_view text) {
   // The rest of the packet, and the header of the property.
   constexpr std::size_t kOverhead = 16;
   std::string properties;
-  if (wire::is_safe_string(text) && text.size() + kOverhead <= agreed_.packet_max)
+  if (wire::is_safe_string(text) && text.size() + kOverhead <= state_.agreed.packet_max)
     wire::append_property(&properties, {wire::PropertyId::kReasonString, 0, text});
-  if (stage_ == Stage::kConnected && inbound_) inbound_->write_acks();
-  const Stage before = std::exchange(stage_, Stage::kClosing);
+  if (state_.stage == Stage::kConnected && inbound_) inbound_->write_acks();
+  const Stage before = std::exchange(state_.stage, Stage::kClosing);
   if (before == Stage::kConnecting) {
-    wire::write_connack(output().buffer(), agreed_.version, reason, false, properties);
-  } else if (before == Stage::kConnected && agreed_.version == wire::Version::k5) {
+    wire::write_connack(output().buffer(), state_.agreed.version, reason, false, properties);
+  } else if (before == Stage::kConnected && state_.agreed.version == wire::Version::k5) {
     wire::write_disconnect(output().buffer(), reason, properties);
   }
   flush();
@@ -357,15 +354,15 @@ void MqttConnection::fail(Reason reason, std::string_view text) {
 void MqttConnection::on_disconnect(const wire::Disconnect& disconnect) {
   if (const auto asked = disconnect.session_expiry_s) {
     const std::uint32_t expiry_s = std::min(*asked, options().session_expiry_max_s);
-    if (agreed_.expiry_s == 0 && expiry_s != 0)
+    if (state_.agreed.expiry_s == 0 && expiry_s != 0)
       return fail(Reason::kProtocolError, "DISCONNECT sets a session expiry, and CONNECT had none");
-    if (std::exchange(agreed_.expiry_s, expiry_s) != expiry_s && expiry_s != 0)
-      set_session_expiry(*this, agreed_.expiry_s);
+    if (std::exchange(state_.agreed.expiry_s, expiry_s) != expiry_s && expiry_s != 0)
+      set_session_expiry(*this, state_.agreed.expiry_s);
   }
-  const bool drops_will = will_ && disconnect.reason == Reason::kSuccess;
-  if (drops_will) will_.reset();
+  const bool drops_will = state_.will && disconnect.reason == Reason::kSuccess;
+  if (drops_will) state_.will.reset();
   if (inbound_) inbound_->write_acks();
-  stage_ = Stage::kClosing;
+  state_.stage = Stage::kClosing;
   flush();
   if (!drops_will) return end("closed by the client");
   // Once the client sees the socket close, no crash can bring its will back.
@@ -375,7 +372,8 @@ void MqttConnection::on_disconnect(const wire::Disconnect& disconnect) {
 }
 
 void MqttConnection::yield_client_id() {
-  if (stage_ == Stage::kConnected && has_hung_up()) {
+  loop_->assert_home();
+  if (state_.stage == Stage::kConnected && has_hung_up()) {
     // This applies the limits for connections whose client has gone.
     waiting_input().review();
     if (has_ended()) return;
@@ -389,10 +387,10 @@ void MqttConnection::yield_client_id() {
 }
 
 void MqttConnection::begin_draining() {
-  stage_ = Stage::kDraining;
-  is_in_takeover_ = true;
+  state_.stage = Stage::kDraining;
+  state_.is_in_takeover = true;
   output_.lose();
-  if (ledger_) ledger_->flush();
+  if (state_.ledger) state_.ledger->flush();
   if (inbound_) inbound_->leave_session();
   LoopSet loops;
   leave_session(&loops);
@@ -402,9 +400,10 @@ void MqttConnection::begin_draining() {
 }
 
 void MqttConnection::release_messages(LoopSet* loops) {
-  stage_ = Stage::kClosing;
+  state_.stage = Stage::kClosing;
   if (inbound_) inbound_->pass_on_counts();
-  if (has_client_id_) loop().part<ClientIds>().release({client().vhost_name(), client_id()}, id());
+  if (state_.has_client_id)
+    loop().part<ClientIds>().release({client().vhost_name(), client_id()}, id());
   if (connect_) connect_->end_predecessor();
   leave_session(loops);
 }
@@ -413,18 +412,20 @@ void MqttConnection::leave_session(LoopSet* loops) {
   if (std::exchange(has_left_session_, true)) return;
   channel_.cancel_all(loops);
   outbound_.release(loops);
-  if (ledger_) ledger_->release();
-  if (will_) loop().part<ClientIds>().leave_will(will_to_store(), is_interrupted());
-  will_.reset();
-  if (agreed_.is_stored && agreed_.expiry_s == 0) set_session_expiry(*this, agreed_.expiry_s);
+  if (state_.ledger) state_.ledger->release();
+  if (state_.will) loop().part<ClientIds>().leave_will(will_to_store(), is_interrupted());
+  state_.will.reset();
+  if (state_.agreed.is_stored && state_.agreed.expiry_s == 0)
+    set_session_expiry(*this, state_.agreed.expiry_s);
 }
 
 StoredWill MqttConnection::will_to_store() const {
+  loop_->assert_home();
   StoredWill stored{{client().identity(), client().vhost_name(), client_id(), options().exchange,
-                     agreed_.version},
-                    *will_};
+                     state_.agreed.version},
+                    *state_.will};
   // The end of the session cuts the delay short.
-  stored.will.delay_s = std::min(will_->delay_s, agreed_.expiry_s);
+  stored.will.delay_s = std::min(state_.will->delay_s, state_.agreed.expiry_s);
   return stored;
 }
 

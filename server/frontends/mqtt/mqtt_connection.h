@@ -11,10 +11,10 @@
 #include "protocol/mqtt/decoder.h"
 #include "server/core/clients/client_consumers.h"
 #include "server/core/clients/incoming_publish.h"
-#include "server/core/clients/mqtt_session.h"
 #include "server/core/clients/socket_connection.h"
 #include "server/frontends/mqtt/client_protocol.h"
 #include "server/frontends/mqtt/outbound.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 #include "server/frontends/mqtt/subscriptions.h"
 
 namespace leveret::server::mqtt {
@@ -40,6 +40,19 @@ struct Agreement {
   std::uint32_t packet_max = UINT32_MAX;  // that the client takes, in bytes
 };
 
+// kDraining: another connection has the session, and this one only publishes its waiting input.
+enum class Stage : std::uint8_t { kNew, kConnecting, kConnected, kDraining, kClosing };
+
+// What ConnectSteps sets up for its connection.
+struct SessionState {
+  Stage stage = Stage::kNew;
+  bool has_client_id = false;   // in this loop's ClientIds
+  bool is_in_takeover = false;  // it drains, or may have to wait for a connection that does
+  Agreement agreed;
+  std::unique_ptr<Ledger> ledger;
+  std::unique_ptr<Will> will;
+};
+
 // One MQTT client. This class cuts the input into packets, ends the connection, and delegates:
 //
 //   ConnectSteps    CONNECT: login, takeover, and opening the session
@@ -48,7 +61,7 @@ struct Agreement {
 //   Outbound        deliveries and their acknowledgements
 //   Ledger          the stored state of QoS 2
 //
-// Home loop: after the login, that of its client id; see home_of_client().
+// Home loop: after the login, that of its client id; see loop_of_affinity().
 class MqttConnection final : public SocketConnection {
  public:
   MqttConnection(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transport);
@@ -65,10 +78,12 @@ class MqttConnection final : public SocketConnection {
   // For the classes to which it delegates.
 
   const config::MqttSettings& options() const { return settings().mqtt; }
-  const Agreement& agreed() const { return agreed_; }
-  const ClientProtocol& client_protocol() const { return client_protocol_of(agreed_.version); }
+  const Agreement& agreed() const { return state_.agreed; }
+  const ClientProtocol& client_protocol() const {
+    return client_protocol_of(state_.agreed.version);
+  }
   const std::string& client_id() const { return client().client_id(); }
-  SessionPlace place() const { return {options().exchange, agreed_.style, client_id()}; }
+  SessionPlace place() const { return {options().exchange, state_.agreed.style, client_id()}; }
   // The API and the metrics find message rates and consumers on channels, so there is one.
   ClientConsumers& channel() { return channel_; }
   // A topic without subscribers is normal in MQTT.
@@ -81,7 +96,7 @@ class MqttConnection final : public SocketConnection {
   Outbound& outbound() { return outbound_; }
   Inbound& inbound();
   // Null: the session is not stored, or has not used QoS 2.
-  Ledger* ledger() const { return ledger_.get(); }
+  Ledger* ledger() const { return state_.ledger.get(); }
 
   // Tells the client why, as far as its version allows, and closes the socket. Not for the middle
   // of a queue's command.
@@ -101,15 +116,17 @@ class MqttConnection final : public SocketConnection {
     };
   }
 
+  // True: there is no fault. Otherwise the connection has ended.
+  bool accepts(const wire::Fault& fault);
+  // Another connection has claimed the client id. This one ends, or begins to drain.
+  void yield_client_id();
+  // REQUIRES: the client has a will.
+  StoredWill will_to_store() const;
+
  private:
-  friend class ConnectSteps;
-
-  // kDraining: another connection has the session, and this one only publishes its waiting input.
-  enum class Stage : std::uint8_t { kNew, kConnecting, kConnected, kDraining, kClosing };
-
   std::string_view handle_input(std::string_view input) override;
   bool looks_ahead() const override {
-    return stage_ == Stage::kConnected || stage_ == Stage::kDraining;
+    return state_.stage == Stage::kConnected || state_.stage == Stage::kDraining;
   }
   std::size_t look_ahead(Buffer& input, std::size_t from) override;
   // The first consumer is that of the client's own session, and any other one that of a group.
@@ -120,7 +137,7 @@ class MqttConnection final : public SocketConnection {
   MonotonicMs heartbeat_interval_ms() const override;
   void send_heartbeat() override;
   void on_heartbeats_missed() override;
-  bool can_move() const override { return stage_ == Stage::kConnecting; }
+  bool can_move() const override { return state_.stage == Stage::kConnecting; }
   void on_leaving_loop() override {}
   void on_joined_loop() override;
   void release_messages(LoopSet* loops) override;
@@ -132,32 +149,21 @@ class MqttConnection final : public SocketConnection {
   bool publish_after_takeover(const wire::Publish& publish);
   // A draining connection skips each request that needs the session.
   void skip_request();
-  // True: there is no fault. Otherwise the connection has ended.
-  bool accepts(const wire::Fault& fault);
   void on_disconnect(const wire::Disconnect& disconnect);
   bool discards_will(const wire::Frame& frame) const;
-  // Another connection has claimed the client id. This one ends, or begins to drain.
-  void yield_client_id();
   void begin_draining();
   // Gives up the consumers, the ledger and the will.
   void leave_session(LoopSet* loops);
-  // REQUIRES: the client has a will.
-  StoredWill will_to_store() const;
 
-  Stage stage_ = Stage::kNew;
-  bool has_client_id_ = false;  // in this loop's ClientIds
+  SessionState state_;
   bool has_left_session_ = false;
-  bool is_in_takeover_ = false;  // it drains, or may have to wait for a connection that does
   bool has_skipped_request_ = false;
-  Agreement agreed_;
   ClientConsumers channel_{*this, ChannelId(1)};
   Subscriptions subscriptions_{*this};
   Outbound outbound_{*this};
-  // An idle connection has none of these, unless it has a will or has published.
+  // An idle connection has none of these, unless it has published.
   std::unique_ptr<ConnectSteps> connect_;
   std::unique_ptr<Inbound> inbound_;
-  std::unique_ptr<Ledger> ledger_;
-  std::unique_ptr<Will> will_;
 };
 
 }  // namespace leveret::server::mqtt

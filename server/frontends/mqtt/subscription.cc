@@ -6,7 +6,7 @@
 #include "protocol/limits.h"
 #include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
-#include "server/core/clients/mqtt_session.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 
 namespace leveret::server::mqtt {
 namespace {

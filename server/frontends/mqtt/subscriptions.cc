@@ -3,9 +3,9 @@
 #include <optional>
 #include <utility>
 
-#include "server/core/clients/mqtt_session.h"
 #include "server/frontends/mqtt/inbound.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 
 namespace leveret::server::mqtt {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "protocol/mqtt/decoder.h"
 #include "server/core/clients/client_consumers.h"
-#include "server/core/clients/mqtt_session.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 #include "server/frontends/mqtt/subscription_set.h"
 #include "server/frontends/mqtt/sys_feed.h"
 

@@ -7,7 +7,7 @@
 
 #include "protocol/base/crypto.h"
 #include "server/core/events/lifecycle_events.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/core/queues/queue_names.h"
 #include "server/links/shovels/migration_source.h"
 
@@ -33,8 +33,8 @@ LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
   if (keeps_routing(context.settings))
     context.fixed_queue = context.settings.destination.queue.value_or("");
   // MQTT would deliver a stored message of QoS 0 with QoS 1.
-  context.stores_transient =
-      is_migration(context.settings) && !mqtt::is_subscriber_queue(context.fixed_queue);
+  context.stores_transient = is_migration(context.settings) &&
+                             !managed_queues->traits_of(context.fixed_queue).is_subscription;
   if (!context.settings.source.queue) context.own_queue = own_queue_name(context);
   return context;
 }

@@ -22,10 +22,10 @@
 #include "server/core/queues/browser.h"
 #include "server/core/queues/loop_routes.h"
 #include "server/management/api/amqp10_message.h"
-#include "server/management/api/discarded.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/message_filter.h"
 #include "server/management/api/messages.h"
+#include "server/management/api/recorded_discard.h"
 #include "server/management/api/restoration.h"
 #include "server/management/api/sender.h"
 #include "server/runtime/loop/call.h"
@@ -38,7 +38,7 @@ namespace {
 bool may_read_named(Call& call, const std::string& vhost, const std::string& name) {
   return call.passes(vhost, [&](const AccessCheck& check) {
     if (auto refusal = check.read_queue(name)) return refusal;
-    return check.read_mqtt_queue(name, call.node.settings.get()->mqtt);
+    return check.read_subscription(name, call.node.settings.get()->mqtt.guarded_exchange());
   });
 }
 

@@ -8,12 +8,12 @@
 #include <utility>
 #include <vector>
 
-#include "queue/message_view.h"
 #include "server/core/queues/browser.h"
 #include "server/core/queues/discarded_format.h"
 #include "server/management/api/browsing.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/message_filter.h"
+#include "server/management/api/recorded_discard.h"
 #include "server/runtime/loop/call.h"
 
 namespace leveret::server {
@@ -101,24 +101,6 @@ HttpResponse summarize_discarded(Call& call) {
 }
 
 }  // namespace
-
-RecordedDiscard::RecordedDiscard(const queue::Message& message) {
-  for (const auto& [name, value] : headers_of(message)) {
-    const std::string_view text = value.string().value_or("");
-    if (name == kDiscardReasonHeader) reason = text;
-    if (name == kDiscardQueueHeader) queue_name = text;
-    if (name == kDiscardExchangeHeader) exchange = text.empty() ? "amq.default" : text;
-    if (name == kDiscardUserHeader) user = text;
-    if (name == kDiscardTimeHeader)
-      time_ms = 1000 * std::clamp<std::int64_t>(value.integer().value_or(0), 0, INT64_MAX / 1000);
-  }
-}
-
-void RecordedDiscard::write(JsonWriter& out) const {
-  out.field("reason", reason).field("kind", kind()).field("source", source());
-  out.field("time_ms", time_ms);
-  if (!user.empty()) out.field("user", user);
-}
 
 bool sees_discarded_messages(Call& call, const std::string& vhost) {
   if (!call.has(Role::kAdministrator)) return false;

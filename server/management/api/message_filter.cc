@@ -10,7 +10,7 @@
 #include "config/model/discard_reasons.h"
 #include "protocol/base/words.h"
 #include "queue/message_view.h"
-#include "server/management/api/discarded.h"
+#include "server/management/api/recorded_discard.h"
 
 namespace leveret::server {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/core/queues/mqtt_names.h"
+#include "server/frontends/mqtt/sessions/names.h"
 #include "server/frontends/mqtt/subscription.h"
 #include "server/management/api/client_details.h"
 #include "server/management/api/connections.h"

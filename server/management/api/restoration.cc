@@ -10,8 +10,8 @@
 #include "queue/message_editor.h"
 #include "server/core/queues/discarded_format.h"
 #include "server/core/queues/ingress.h"
-#include "server/management/api/discarded.h"
 #include "server/management/api/messages.h"
+#include "server/management/api/recorded_discard.h"
 #include "server/runtime/loop/call.h"
 
 namespace leveret::server {

@@ -11,8 +11,8 @@
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
 #include "protocol/utf8.h"
-#include "server/core/queues/mqtt_names.h"
 #include "server/core/queues/waiting_queues.h"
+#include "server/frontends/mqtt/sessions/names.h"
 #include "server/management/ui/texts.h"
 
 namespace leveret::server {

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "server/core/queues/mqtt_names.h"
+#include "server/frontends/mqtt/sessions/names.h"
 #include "server/management/diagnosis/attention.h"
 
 namespace leveret::server {

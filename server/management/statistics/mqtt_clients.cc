@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "server/core/clients/connection.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/frontends/mqtt/sessions/names.h"
 #include "server/management/statistics/batches.h"
 #include "server/management/statistics/stats_snapshot.h"
 
@@ -57,7 +57,7 @@ std::vector<MqttClient> mqtt_clients(BrokerContext& node, const Selection& which
   FoundMqttClients parts;
   add_session_queues(node, which, &parts);
   for (std::uint16_t i = 0; i < node.loops.count(); ++i) {
-    if (!which.name || i == mqtt::home_of_client(*which.name, node.loops.count()))
+    if (!which.name || i == loop_of_affinity(*which.name, node.loops.count()))
       add_mqtt_connections(node.loops.at(i), which, &parts);
   }
   // A client's queue comes first. During a takeover it has two connections, and the newer counts.

@@ -6,14 +6,12 @@
 #include <vector>
 
 #include "server/core/clients/connection.h"
-#include "server/core/control/mqtt_session_listener.h"
-#include "server/core/control/mqtt_sessions.h"
-#include "server/core/queues/mqtt_names.h"
 #include "server/core/queues/queue_host.h"
 #include "server/core/queues/receiver.h"
+#include "server/frontends/mqtt/sessions/definitions.h"
+#include "server/frontends/mqtt/sessions/names.h"
 
-// What the client layer offers for MQTT sessions, together with the requests and the names of the
-// last three headers. Everything here is used on the connection's loop.
+// How a connection reaches its session's queues. Everything here is used on the connection's loop.
 namespace leveret::server::mqtt {
 
 // These two answer as the operations of ClientContext do. The caller checks the permissions.

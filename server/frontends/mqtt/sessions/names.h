@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "exchange/types/mqtt_filters.h"
+#include "server/core/queues/managed_queues.h"
 #include "server/core/queues/stored_keys.h"
 
 // The names of the queues that hold MQTT sessions. Any thread.
@@ -51,15 +52,12 @@ inline std::optional<std::string_view> client_of_ledger(std::string_view queue) 
   return queue.substr(kLedgerPrefix.size());
 }
 
+// The client id is the affinity of a session. Its connection and its queues share that event loop,
+// so a takeover needs no coordination between threads.
+
 // Whether the queue holds the messages of a session or of a shared subscription.
 inline bool is_subscriber_queue(std::string_view queue) {
   return client_of_session(queue) || queue.starts_with(kGroupPrefix);
-}
-
-// The event loop of a client id. Its connection and its queues all live there, so a takeover needs
-// no coordination between threads. The result is not stored, and may differ after a restart.
-inline std::uint16_t home_of_client(std::string_view client_id, std::uint16_t loops) {
-  return static_cast<std::uint16_t>(std::hash<std::string_view>()(client_id) % loops);
 }
 
 }  // namespace leveret::server::mqtt

@@ -1,4 +1,4 @@
-#include "server/core/clients/mqtt_session.h"
+#include "server/frontends/mqtt/sessions/session_queue.h"
 
 #include <algorithm>
 #include <utility>

@@ -6,9 +6,10 @@
 #include <vector>
 
 #include "server/core/control/control.h"
+#include "server/frontends/mqtt/sessions/names.h"
 
 // MQTT sessions as definitions: a queue, one binding for each subscription, and a ledger for QoS 2.
-// The caller checks the permissions. See mqtt_names.h for the names.
+// The caller checks the permissions. See names.h for the names.
 namespace leveret::server::mqtt {
 
 struct SessionTerms {
@@ -56,14 +57,7 @@ struct SessionChange {
 void change_session(Control& control, const SessionChange& change,
                     const Reply<SessionQueues>& reply);
 
-// Steps of other operations.
-
-// The queue or exchange has gone. Soon afterwards, deletes the ledger of a session or the queue of
-// a shared subscription. Does nothing for other names.
-void note_gone(Control& control, const Vhost& vhost, const std::string& name);
-// False: it is no ledger.
-bool load_ledger(Control& control, Vhost& vhost, const config::StoredQueue& stored);
-// After the start, deletes what a crash has left of sessions and shared subscriptions.
-void sweep_leftovers(Control& control);
+// The rules for the queues of sessions, ledgers and shared subscriptions.
+const ManagedQueues& session_rules();
 
 }  // namespace leveret::server::mqtt

@@ -1,4 +1,4 @@
-#include "server/core/queues/mqtt_qos0_rule.h"
+#include "server/frontends/mqtt/sessions/qos0_rule.h"
 
 #include <algorithm>
 #include <string>
@@ -8,7 +8,7 @@
 #include "protocol/mqtt/topic_keys.h"
 #include "queue/message_view.h"
 #include "server/core/queues/loop_routes.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/frontends/mqtt/sessions/names.h"
 
 namespace leveret::server::mqtt {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/core/control/mqtt_sessions.h"
+#include "server/frontends/mqtt/sessions/definitions.h"
 
 #include <algorithm>
 #include <functional>
@@ -8,11 +8,13 @@
 #include "exchange/types/delayed.h"
 #include "server/core/control/bindings.h"
 #include "server/core/control/exchanges.h"
-#include "server/core/control/mqtt_session_listener.h"
 #include "server/core/control/queue_deletion.h"
 #include "server/core/control/queues.h"
 #include "server/core/control/rows.h"
-#include "server/core/queues/mqtt_names.h"
+#include "server/core/queues/queue_host.h"
+#include "server/frontends/mqtt/client_ids.h"
+#include "server/frontends/mqtt/sessions/names.h"
+#include "server/frontends/mqtt/sessions/qos0_rule.h"
 
 namespace leveret::server::mqtt {
 namespace {
@@ -115,7 +117,7 @@ ErrorResult ensure_group_queue(Control& control, Vhost& vhost, const std::string
   wanted.loop = control.homes.take_home();
   if (auto error = create_queue(control, vhost, wanted)) return error;
   // This deletes the queue again if a later step fails, and the group gets no member.
-  note_gone(control, vhost, name);
+  session_rules().note_gone(control, vhost, name);
   return std::nullopt;
 }
 
@@ -181,13 +183,74 @@ void review_later(Control& control, const Vhost& vhost, const std::string& name)
 void report_session_deleted(Control& control, const std::string& vhost,
                             const std::string& client_id) {
   control.turn.when_installed([vhost, client_id](Loop& last) {
-    last.send(home_of_client(client_id, last.loops().count()), Task([vhost, client_id](Loop& home) {
-                home.part<SessionListener>().on_deleted(vhost, client_id);
+    last.send(loop_of_affinity(client_id, last.loops().count()),
+              Task([vhost, client_id](Loop& home) {
+                home.part<ClientIds>().review_delay({vhost, client_id});
               }));
   });
 }
 
+class SessionRules final : public ManagedQueues {
+  QueueTraits traits_of(std::string_view queue) const override {
+    const auto client_id = client_of_session(queue);
+    return {is_subscriber_queue(queue), client_id.has_value(),
+            client_id ? client_id : client_of_ledger(queue)};
+  }
+
+  Limits default_limits(const config::Settings& settings) const override {
+    return {settings.mqtt.session_max_messages, settings.mqtt.session_max_bytes};
+  }
+
+  void prepare(Loop& loop, QueueHost& queue) const override {
+    if (auto rule = make_qos0_rule(loop, queue.identity()))
+      queue.core().limits().set_expendable_rule(std::move(rule));
+  }
+
+  bool load(Control& control, Vhost& vhost, const std::string& queue,
+            std::uint64_t store_id) const override {
+    if (!client_of_ledger(queue)) return false;
+    put_ledger(control, vhost, queue, store_id);
+    return true;
+  }
+
+  // Soon afterwards, deletes the ledger of a session or the queue of a shared subscription.
+  void note_gone(Control& control, const Vhost& vhost, const std::string& name) const override {
+    const std::optional<std::string_view> client_id = client_of_session(name);
+    if (!client_id && !name.starts_with(kGroupPrefix)) return;
+    if (client_id) report_session_deleted(control, vhost.name, std::string(*client_id));
+    const std::string dependent = client_id ? ledger_name(*client_id) : name;
+    if (vhost.queues.contains(dependent)) review_later(control, vhost, dependent);
+  }
+
+  // Deletes what a crash has left of sessions and shared subscriptions.
+  void after_load(Control& control) const override {
+    for (const auto& [vhost_name, vhost] : control.vhosts.all()) {
+      std::vector<std::string> empty_groups;
+      for (const auto& [name, record] : vhost->queues) {
+        if (const auto client_id = client_of_ledger(name)) {
+          if (!vhost->queues.contains(session_queue_name(*client_id)))
+            review_later(control, *vhost, name);
+        } else if (is_group_queue(name, record) && vhost->routes.source_count(name) == 0) {
+          empty_groups.push_back(name);
+        }
+      }
+      // The last members of these groups were clean sessions, or left just before a crash.
+      for (const std::string& name : empty_groups) {
+        const Turn::Recording recording(control.turn, true);
+        Removal removal;
+        if (vhost->exchanges.contains(name)) take_exchange(control, *vhost, name, &removal);
+        review_later(control, *vhost, name);
+      }
+    }
+  }
+};
+
 }  // namespace
+
+const ManagedQueues& session_rules() {
+  static const SessionRules kRules;
+  return kRules;
+}
 
 void open_session(Control& control, const SessionTerms& terms, const Reply<SessionQueues>& reply) {
   if (control.connections.find(terms.connection) == nullptr) return;
@@ -270,41 +333,6 @@ void change_session(Control& control, const SessionChange& change,
       remove_bindings(control, *vhost, {*bound}, /*may_auto_delete=*/true);
   }
   reply_when_stored(control, *vhost, change.client_id, {}, reply);
-}
-
-void note_gone(Control& control, const Vhost& vhost, const std::string& name) {
-  const std::optional<std::string_view> client_id = client_of_session(name);
-  if (!client_id && !name.starts_with(kGroupPrefix)) return;
-  if (client_id) report_session_deleted(control, vhost.name, std::string(*client_id));
-  const std::string dependent = client_id ? ledger_name(*client_id) : name;
-  if (vhost.queues.contains(dependent)) review_later(control, vhost, dependent);
-}
-
-bool load_ledger(Control& control, Vhost& vhost, const config::StoredQueue& stored) {
-  if (!client_of_ledger(stored.definition.name)) return false;
-  put_ledger(control, vhost, stored.definition.name, stored.store_id);
-  return true;
-}
-
-void sweep_leftovers(Control& control) {
-  for (const auto& [vhost_name, vhost] : control.vhosts.all()) {
-    std::vector<std::string> empty_groups;
-    for (const auto& [name, record] : vhost->queues) {
-      if (const auto client_id = client_of_ledger(name)) {
-        if (!vhost->queues.contains(session_queue_name(*client_id)))
-          review_later(control, *vhost, name);
-      } else if (is_group_queue(name, record) && vhost->routes.source_count(name) == 0) {
-        empty_groups.push_back(name);
-      }
-    }
-    // The last members of these groups were clean sessions, or left just before a crash.
-    for (const std::string& name : empty_groups) {
-      const Turn::Recording recording(control.turn, true);
-      Removal removal;
-      if (vhost->exchanges.contains(name)) take_exchange(control, *vhost, name, &removal);
-      review_later(control, *vhost, name);
-    }
-  }
 }
 
 }  // namespace leveret::server::mqtt
