@@ -168,7 +168,6 @@ bool Channel::settle(SettleKind kind, std::uint64_t tag, bool multiple) {
   if (!queue_first) update_global_pause();
   consumers_.settle(kind, entries);
   if (queue_first) update_global_pause();
-  if (kind != SettleKind::kAck) session_.fence_rejections([] {});
   return true;
 }
 

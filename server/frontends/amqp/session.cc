@@ -19,6 +19,13 @@ namespace {
 // RabbitMQ gives it: its heartbeat interval, and no longer than this.
 constexpr MonotonicMs kLastOutputMs = 30'000;
 
+// A publish waits too, so that it cannot overtake a dead letter.
+bool waits_for_rejections(std::string_view input) {
+  if (input.size() < kMethodStartBytes) return !input.empty();
+  return !begins_with<protocol::BasicAck>(input) && !begins_with<protocol::BasicNack>(input) &&
+         !begins_with<protocol::BasicReject>(input);
+}
+
 protocol::ServerOffer with_frame_max(protocol::ServerOffer offer,
                                      std::optional<std::uint32_t> frame_max) {
   offer.frame_max = frame_max.value_or(offer.frame_max);
@@ -61,6 +68,10 @@ std::string_view Session::handle_input(std::string_view input) {
     handshake_.on_input();
   }
   while (accepts_requests()) {
+    if (has_pending_rejections() && waits_for_rejections(input)) [[unlikely]] {
+      fence_rejections([] {});
+      continue;
+    }
     if ((client().throttle().watches() || client().channels_max() >= 0) && !passes_gate(input))
       break;
     if (take_whole_publish(&input)) continue;
