@@ -1,3 +1,3 @@
-leveret_library(queue . selection store stream)
+leveret_library(queue . * store/*)
 target_link_libraries(leveret_queue PUBLIC leveret_config leveret_protocol leveret_flags)
 

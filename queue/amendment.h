@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "protocol/base/clock.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 namespace leveret::queue {
 

@@ -7,8 +7,8 @@
 
 #include "protocol/base/ids.h"
 #include "queue/entry.h"
-#include "queue/message.h"
-#include "queue/page.h"
+#include "queue/message/message.h"
+#include "queue/paging/page.h"
 
 // The arguments and results of MessageQueue's commands.
 namespace leveret::queue {

@@ -7,8 +7,8 @@
 #include "config/model/discard_reasons.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
-#include "queue/message.h"
-#include "queue/page.h"
+#include "queue/message/message.h"
+#include "queue/paging/page.h"
 
 namespace leveret::queue {
 

@@ -5,7 +5,7 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 namespace leveret::queue {
 

@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "queue/amendment.h"
-#include "queue/length_limits.h"
-#include "queue/purge.h"
-#include "queue/queue_storage.h"
+#include "queue/paging/queue_storage.h"
 #include "queue/queue_view.h"
 #include "queue/recount.h"
+#include "queue/removal/length_limits.h"
+#include "queue/removal/purge.h"
 #include "queue/settlement.h"
 
 namespace leveret::queue {

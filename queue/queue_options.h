@@ -4,8 +4,8 @@
 #include <cstdint>
 
 #include "config/model/arguments.h"
-#include "queue/budget.h"
-#include "queue/page.h"
+#include "queue/memory/budget.h"
+#include "queue/paging/page.h"
 
 namespace leveret::queue {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "queue/implicit_priority.h"
+#include "queue/message/implicit_priority.h"
 
 namespace leveret::queue {
 

@@ -3,12 +3,12 @@
 #include <cstdint>
 #include <memory>
 
-#include "queue/deduplication.h"
-#include "queue/kept_dead_letters.h"
-#include "queue/paged_messages.h"
+#include "queue/containers/deduplication.h"
+#include "queue/containers/sparse_seq_set.h"
+#include "queue/containers/unacked_messages.h"
+#include "queue/paging/paged_messages.h"
+#include "queue/removal/kept_dead_letters.h"
 #include "queue/selection/selection.h"
-#include "queue/sparse_seq_set.h"
-#include "queue/unacked_messages.h"
 
 namespace leveret::queue {
 

@@ -19,7 +19,7 @@
 #include "config/yaml/config_check.h"
 #include "config/yaml/input_files.h"
 #include "config/yaml/yaml_loader.h"
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/posix_disk.h"
 #include "server/broker.h"
 #include "server/core/durability/data_directory.h"
 #include "server/frontends/mqtt/sessions/definitions.h"

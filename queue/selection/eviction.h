@@ -4,10 +4,10 @@
 #include <cstdint>
 #include <vector>
 
+#include "queue/containers/ready_list.h"
 #include "queue/effects.h"
-#include "queue/page.h"
-#include "queue/paged_messages.h"
-#include "queue/ready_list.h"
+#include "queue/paging/page.h"
+#include "queue/paging/paged_messages.h"
 
 namespace leveret::queue {
 

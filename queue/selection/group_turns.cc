@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "queue/memory_count.h"
+#include "queue/memory/memory_count.h"
 
 namespace leveret::queue {
 namespace {

@@ -9,8 +9,8 @@
 
 #include <boost/intrusive/set.hpp>
 
-#include "queue/page.h"
-#include "queue/ring.h"
+#include "queue/containers/ring.h"
+#include "queue/paging/page.h"
 #include "queue/selection/message_groups.h"
 #include "queue/selection/message_place.h"
 #include "queue/selection/place_list.h"

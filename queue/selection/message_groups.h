@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "config/rule/value.h"
-#include "queue/ring.h"
+#include "queue/containers/ring.h"
 #include "queue/selection/message_place.h"
 
 namespace leveret::queue {

@@ -8,7 +8,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "queue/counted_allocator.h"
+#include "queue/memory/counted_allocator.h"
 
 namespace leveret::queue {
 

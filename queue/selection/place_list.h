@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "queue/counted_allocator.h"
+#include "queue/memory/counted_allocator.h"
 #include "queue/selection/message_place.h"
 
 namespace leveret::queue {

@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "queue/entry.h"
-#include "queue/page.h"
+#include "queue/paging/page.h"
 
 namespace leveret::queue {
 

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string_view>
 
-#include "queue/message_editor.h"
+#include "queue/message/message_editor.h"
 
 namespace leveret::queue {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "queue/counted_allocator.h"
+#include "queue/memory/counted_allocator.h"
 
 namespace leveret::queue {
 

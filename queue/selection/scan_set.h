@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "config/rule/index/search.h"
-#include "queue/consumer_set.h"
+#include "queue/containers/consumer_set.h"
 #include "queue/selection/message_place.h"
 #include "queue/selection/scan.h"
 

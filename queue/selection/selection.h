@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "config/model/arguments.h"
-#include "queue/consumer_set.h"
-#include "queue/delivery_mark.h"
+#include "queue/containers/consumer_set.h"
+#include "queue/containers/delivery_mark.h"
+#include "queue/containers/ready_list.h"
 #include "queue/effects.h"
-#include "queue/paged_messages.h"
+#include "queue/paging/paged_messages.h"
 #include "queue/queue_counts.h"
-#include "queue/ready_list.h"
 #include "queue/selection/delivery_pace.h"
 #include "queue/selection/eviction.h"
 #include "queue/selection/message_groups.h"

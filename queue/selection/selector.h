@@ -7,7 +7,7 @@
 
 #include "config/rule/evaluate.h"
 #include "config/rule/expression.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 namespace leveret::queue {
 

@@ -9,8 +9,8 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "queue/effects.h"
-#include "queue/page.h"
-#include "queue/store/record_batch.h"
+#include "queue/paging/page.h"
+#include "queue/store/records/record_batch.h"
 
 namespace leveret::queue {
 class MessageQueue;

@@ -9,7 +9,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "queue/store/attached_queues.h"
-#include "queue/store/record_batch.h"
+#include "queue/store/records/record_batch.h"
 
 namespace leveret::queue::store {
 

@@ -5,8 +5,8 @@
 #include <span>
 #include <utility>
 
-#include "queue/store/record.h"
-#include "queue/store/record_reader.h"
+#include "queue/store/records/record.h"
+#include "queue/store/records/record_reader.h"
 
 namespace leveret::queue::store {
 namespace {

@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "protocol/base/mutex.h"
-#include "queue/store/disk.h"
-#include "queue/store/file_name.h"
-#include "queue/store/record_batch.h"
-#include "queue/store/reserve.h"
+#include "queue/store/disk/disk.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/disk/reserve.h"
+#include "queue/store/records/record_batch.h"
 
 namespace leveret::queue::store {
 

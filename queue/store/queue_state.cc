@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::queue::store {
 namespace {

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-#include "queue/page.h"
-#include "queue/store/message_record.h"
-#include "queue/store/record.h"
+#include "queue/paging/page.h"
+#include "queue/store/records/message_record.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::queue::store {
 

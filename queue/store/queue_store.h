@@ -12,13 +12,13 @@
 
 #include "protocol/base/clock.h"
 #include "queue/effects.h"
-#include "queue/paged_messages.h"
+#include "queue/paging/paged_messages.h"
 #include "queue/store/attached_queues.h"
 #include "queue/store/held_records.h"
 #include "queue/store/journal.h"
-#include "queue/store/page_compaction.h"
-#include "queue/store/page_jobs.h"
-#include "queue/store/record_batch.h"
+#include "queue/store/pages/page_compaction.h"
+#include "queue/store/pages/page_jobs.h"
+#include "queue/store/records/record_batch.h"
 #include "queue/store/state_collector.h"
 #include "queue/store/store_parts.h"
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "queue/store/record_batch.h"
+#include "queue/store/records/record_batch.h"
 
 namespace leveret::queue::store {
 namespace {

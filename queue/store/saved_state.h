@@ -7,11 +7,11 @@
 #include <string>
 #include <vector>
 
-#include "queue/store/disk.h"
-#include "queue/store/file_name.h"
+#include "queue/store/disk/disk.h"
+#include "queue/store/disk/file_name.h"
 #include "queue/store/queue_state.h"
-#include "queue/store/record_batch.h"
-#include "queue/store/record_reader.h"
+#include "queue/store/records/record_batch.h"
+#include "queue/store/records/record_reader.h"
 
 namespace leveret::queue::store {
 

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <map>
 
-#include "queue/store/record_batch.h"
+#include "queue/store/records/record_batch.h"
 
 namespace leveret::queue::store {
 

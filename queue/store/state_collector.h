@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "queue/store/attached_queues.h"
-#include "queue/store/disk_budget.h"
+#include "queue/store/disk/disk_budget.h"
 #include "queue/store/held_records.h"
-#include "queue/store/page_compaction.h"
-#include "queue/store/page_jobs.h"
+#include "queue/store/pages/page_compaction.h"
+#include "queue/store/pages/page_jobs.h"
 
 namespace leveret::queue::store {
 

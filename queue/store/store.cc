@@ -5,8 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include "queue/store/recovery/unfinished.h"
 #include "queue/store/saved_state.h"
-#include "queue/store/unfinished.h"
 
 namespace leveret::queue::store {
 namespace {

@@ -13,12 +13,12 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/mutex.h"
-#include "queue/store/disk.h"
+#include "queue/store/disk/disk.h"
+#include "queue/store/disk/worker.h"
 #include "queue/store/journal.h"
+#include "queue/store/pages/segments.h"
 #include "queue/store/queue_store.h"
-#include "queue/store/recovery.h"
-#include "queue/store/segments.h"
-#include "queue/store/worker.h"
+#include "queue/store/recovery/recovery.h"
 
 namespace leveret::queue::store {
 

@@ -5,11 +5,11 @@
 #include <functional>
 
 #include "protocol/base/clock.h"
-#include "queue/store/disk_budget.h"
+#include "queue/store/disk/disk_budget.h"
+#include "queue/store/disk/worker.h"
 #include "queue/store/journal.h"
-#include "queue/store/segments.h"
+#include "queue/store/pages/segments.h"
 #include "queue/store/store_clock.h"
-#include "queue/store/worker.h"
 
 namespace leveret::queue::store {
 

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "queue/store/verify.h"
+#include "queue/store/checks/verify.h"
 #include "queue/stream/survey.h"
 
 // The stream checks of --verify and --repair. No broker may be using the data directory.

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "protocol/big_endian.h"
-#include "queue/message_editor.h"
-#include "queue/store/record.h"
+#include "queue/message/message_editor.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::queue::stream {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "protocol/field_table.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 namespace leveret::queue::stream {
 

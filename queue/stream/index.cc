@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::queue::stream {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "queue/store/disk.h"
+#include "queue/store/disk/disk.h"
 #include "queue/stream/chunk.h"
 
 namespace leveret::queue::stream {

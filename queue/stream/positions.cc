@@ -2,7 +2,7 @@
 
 #include <cstddef>
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::queue::stream {
 

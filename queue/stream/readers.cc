@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "queue/message_headers.h"
+#include "queue/message/message_headers.h"
 
 namespace leveret::queue::stream {
 namespace {

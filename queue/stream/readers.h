@@ -14,7 +14,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "config/model/stream_arguments.h"
-#include "queue/consumer_set.h"
+#include "queue/containers/consumer_set.h"
 #include "queue/effects.h"
 #include "queue/stream/log.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "protocol/base/words.h"
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::queue::stream {
 namespace {

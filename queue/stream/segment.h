@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "queue/store/record_reader.h"
+#include "queue/store/records/record_reader.h"
 #include "queue/stream/index.h"
 
 // The files of a stream; README.md describes their format. Every function that takes a Disk blocks,

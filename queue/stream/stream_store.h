@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "protocol/base/mutex.h"
-#include "queue/store/disk_budget.h"
-#include "queue/store/reserve.h"
-#include "queue/store/worker.h"
+#include "queue/store/disk/disk_budget.h"
+#include "queue/store/disk/reserve.h"
+#include "queue/store/disk/worker.h"
 #include "queue/stream/survey.h"
 
 namespace leveret::queue::stream {

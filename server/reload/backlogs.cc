@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include "config/model/queue_hold.h"
-#include "server/core/control/discarded_queues.h"
+#include "server/core/control/queues/discarded_queues.h"
 #include "server/core/durability/waiting_queue_names.h"
-#include "server/core/queues/discarded_format.h"
+#include "server/core/queues/discards/discarded_format.h"
 
 namespace leveret::server {
 

@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "server/core/control/rows.h"
-#include "server/management/api/shapes.h"
+#include "server/core/control/loading/rows.h"
+#include "server/management/api/definitions/shapes.h"
 #include "server/reload/planned_state.h"
 
 namespace leveret::server {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "server/core/control/file_drift.h"
+#include "server/core/control/loading/file_drift.h"
 #include "server/reload/backlogs.h"
 
 namespace leveret::server {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "protocol/base/words.h"
-#include "server/core/control/rows.h"
+#include "server/core/control/loading/rows.h"
 #include "server/management/diagnosis/loss_preview.h"
 #include "server/reload/catalog_changes.h"
 #include "server/reload/planned_state.h"

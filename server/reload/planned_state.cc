@@ -4,8 +4,8 @@
 
 #include "config/model/router_binding.h"
 #include "exchange/types/delayed.h"
-#include "server/core/control/file_drift.h"
-#include "server/core/control/rows.h"
+#include "server/core/control/loading/file_drift.h"
+#include "server/core/control/loading/rows.h"
 
 namespace leveret::server {
 

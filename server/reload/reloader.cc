@@ -8,7 +8,7 @@
 #include "config/metadata/remembered_row.h"
 #include "config/restart_only.h"
 #include "protocol/base/words.h"
-#include "server/core/control/file_drift.h"
+#include "server/core/control/loading/file_drift.h"
 #include "server/reload/plan_report.h"
 #include "server/reload/setting_changes.h"
 #include "server/runtime/loop/call.h"

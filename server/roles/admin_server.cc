@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "server/management/api/api.h"
-#include "server/management/api/cluster.h"
-#include "server/management/api/reload.h"
+#include "server/management/api/node/cluster.h"
+#include "server/management/api/node/reload.h"
 #include "server/management/prometheus/cluster.h"
 #include "server/runtime/process/memory.h"
 

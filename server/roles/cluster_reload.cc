@@ -4,7 +4,7 @@
 #include <stdexcept>
 
 #include "protocol/base/words.h"
-#include "server/management/api/reload.h"
+#include "server/management/api/node/reload.h"
 
 namespace leveret::server {
 namespace {

@@ -6,7 +6,7 @@
 #include <stdexcept>
 #include <thread>
 
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/posix_disk.h"
 #include "server/ha/cluster/hard_state.h"
 #include "server/ha/replication/mirrored_file.h"
 #include "server/ha/replication/replica.h"

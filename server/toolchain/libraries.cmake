@@ -30,7 +30,7 @@ endfunction()
 precompiled_headers(hot)
 precompiled_headers(cold)
 # For small batches of the modules that use the client layer. None of these headers includes message_queue.h.
-precompiled_headers(core <server/core/clients/loop_connections.h> <server/core/clients/socket_connection.h>
+precompiled_headers(core <server/core/clients/loop_connections.h> <server/core/clients/socket/socket_connection.h>
                          <server/core/control/control.h>)
 
 # compile_as(TARGET KIND): sets the options KIND_options, and the precompiled headers that match them.

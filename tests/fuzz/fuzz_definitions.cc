@@ -5,7 +5,7 @@
 
 #include "config/model/password.h"
 #include "protocol/base/assert.h"
-#include "server/management/api/import.h"
+#include "server/management/api/definitions/import.h"
 
 namespace fuzz_definitions {
 

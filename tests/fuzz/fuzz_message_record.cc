@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "queue/store/message_record.h"
-#include "queue/store/record_batch.h"
+#include "queue/store/records/message_record.h"
+#include "queue/store/records/record_batch.h"
 
 namespace fuzz_message_record {
 

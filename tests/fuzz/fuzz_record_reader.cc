@@ -3,7 +3,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "queue/store/record_reader.h"
+#include "queue/store/records/record_reader.h"
 #include "tests/fuzz/store_input.h"
 
 namespace fuzz_record_reader {

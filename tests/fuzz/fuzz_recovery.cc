@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "queue/store/recovery.h"
+#include "queue/store/recovery/recovery.h"
 #include "tests/fuzz/store_input.h"
 
 namespace fuzz_recovery {

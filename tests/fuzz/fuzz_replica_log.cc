@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "protocol/base/assert.h"
-#include "queue/store/record_batch.h"
+#include "queue/store/records/record_batch.h"
 #include "server/ha/replication/log_files.h"
 #include "tests/unit/store/fake_disk.h"
 

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "protocol/base/assert.h"
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 #include "queue/stream/check.h"
 #include "tests/unit/store/fake_disk.h"
 

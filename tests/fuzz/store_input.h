@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "queue/store/file_name.h"
-#include "queue/store/record_batch.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/records/record_batch.h"
 #include "tests/unit/store/fake_disk.h"
 
 // Files of the store from a fuzzer's bytes. Checksums are right, so that it gets behind them:

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/queues/atomic_commit.h"
+#include "server/core/queues/publish/atomic_commit.h"
 #include "tests/sim/bodies.h"
 #include "tests/sim/life.h"
 #include "tests/sim/seeds.h"

@@ -1,6 +1,6 @@
 #include "tests/sim/inspect.h"
 
-#include "queue/store/recovery.h"
+#include "queue/store/recovery/recovery.h"
 #include "tests/sim/trace.h"
 
 namespace leveret::sim {

@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "queue/store/disk.h"
+#include "queue/store/disk/disk.h"
 #include "tests/sim/ledger.h"
 
 namespace leveret::sim {

@@ -10,9 +10,9 @@
 
 #include "exchange/types/deduplication_claims.h"
 #include "protocol/properties.h"
-#include "queue/store/verify.h"
-#include "server/core/queues/deduplicated_publish.h"
-#include "server/core/queues/stored_keys.h"
+#include "queue/store/checks/verify.h"
+#include "server/core/queues/publish/deduplicated_publish.h"
+#include "server/core/queues/publish/stored_keys.h"
 #include "tests/sim/bodies.h"
 #include "tests/sim/life.h"
 #include "tests/sim/seeds.h"

@@ -5,10 +5,10 @@
 
 #include "exchange/route_builder.h"
 #include "server/core/durability/turn_journal.h"
-#include "server/core/queues/balance_check.h"
-#include "server/core/queues/loop_routes.h"
-#include "server/core/queues/paging.h"
-#include "server/core/queues/publishing.h"
+#include "server/core/queues/inspection/balance_check.h"
+#include "server/core/queues/memory/paging.h"
+#include "server/core/queues/publish/loop_routes.h"
+#include "server/core/queues/publish/publishing.h"
 #include "server/core/queues/stream_host.h"
 #include "tests/sim/trace.h"
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "queue/store/worker.h"
+#include "queue/store/disk/worker.h"
 
 namespace leveret::sim {
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "config/model/arguments.h"
-#include "queue/page.h"
+#include "queue/paging/page.h"
 #include "tests/unit/store/fake_inode.h"
 
 namespace leveret::sim {

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
-#include "queue/memory_count.h"
+#include "queue/memory/memory_count.h"
 #include "server/core/durability/turn_journal.h"
-#include "server/core/queues/paging.h"
+#include "server/core/queues/memory/paging.h"
 #include "tests/sim/life.h"
 #include "tests/sim/seeds.h"
 #include "tests/unit/store/fake_disk.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "queue/store/format_file.h"
+#include "queue/store/disk/format_file.h"
 #include "tests/sim/trace.h"
 
 namespace leveret::sim {

@@ -7,7 +7,7 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "config/settings.h"
-#include "queue/store/disk.h"
+#include "queue/store/disk/disk.h"
 #include "server/core/alarms/disk_space.h"
 #include "server/core/alarms/idle_memory.h"
 

@@ -9,7 +9,7 @@
 #include "protocol/properties.h"
 #include "server/core/clients/questions.h"
 #include "server/core/clients/request_connection.h"
-#include "server/core/control/binding_replacement.h"
+#include "server/core/control/routes/binding_replacement.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/net/client_stream.h"

@@ -1,18 +1,18 @@
 #include "server/core/clients/client_context.h"
 
 #include "config/model/refusals.h"
-#include "server/core/clients/direct_reply.h"
-#include "server/core/clients/loop_gathers.h"
 #include "server/core/clients/names.h"
+#include "server/core/clients/publish/direct_reply.h"
+#include "server/core/clients/publish/loop_gathers.h"
 #include "server/core/clients/questions.h"
-#include "server/core/control/bindings.h"
-#include "server/core/control/discarded_queues.h"
-#include "server/core/control/exchanges.h"
-#include "server/core/control/queue_deletion.h"
-#include "server/core/control/queue_pause.h"
-#include "server/core/control/queues.h"
-#include "server/core/control/rule_format.h"
-#include "server/core/queues/discarded_format.h"
+#include "server/core/control/queues/discarded_queues.h"
+#include "server/core/control/queues/queue_deletion.h"
+#include "server/core/control/queues/queue_pause.h"
+#include "server/core/control/queues/queues.h"
+#include "server/core/control/routes/bindings.h"
+#include "server/core/control/routes/exchanges.h"
+#include "server/core/control/routes/rule_format.h"
+#include "server/core/queues/discards/discarded_format.h"
 
 namespace leveret::server {
 

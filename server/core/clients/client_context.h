@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "server/core/auth/identity.h"
-#include "server/core/clients/access_check.h"
+#include "server/core/clients/access/access_check.h"
 #include "server/core/clients/connection_state.h"
-#include "server/core/clients/publish_throttle.h"
-#include "server/core/queues/loop_routes.h"
+#include "server/core/clients/publish/publish_throttle.h"
+#include "server/core/queues/publish/loop_routes.h"
 
 namespace leveret::server {
 

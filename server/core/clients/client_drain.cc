@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/runtime/process/log_area.h"
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "config/model/refusals.h"
-#include "server/core/clients/ack_timeouts.h"
 #include "server/core/clients/connection_events.h"
+#include "server/core/clients/consume/ack_timeouts.h"
 #include "server/core/clients/questions.h"
-#include "server/core/control/queue_deletion.h"
+#include "server/core/control/queues/queue_deletion.h"
 #include "server/core/durability/turn_journal.h"
-#include "server/core/queues/discards.h"
+#include "server/core/queues/discards/discards.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {

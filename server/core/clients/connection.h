@@ -15,7 +15,7 @@
 
 #include "server/core/auth/login.h"
 #include "server/core/auth/service_outage.h"
-#include "server/core/clients/access_monitor.h"
+#include "server/core/clients/access/access_monitor.h"
 #include "server/core/clients/client_context.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/core/clients/recent_requests.h"

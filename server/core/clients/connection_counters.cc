@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/core/control/control.h"
-#include "server/core/queues/loop_routes.h"
-#include "server/core/queues/loss_register.h"
+#include "server/core/queues/discards/loss_register.h"
+#include "server/core/queues/publish/loop_routes.h"
 
 namespace leveret::server {
 namespace {

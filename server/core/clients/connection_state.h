@@ -10,7 +10,7 @@
 #include "exchange/binding.h"
 #include "protocol/base/ids.h"
 #include "server/core/counters/counts.h"
-#include "server/core/queues/consumer.h"
+#include "server/core/queues/delivery/consumer.h"
 #include "server/runtime/net/peer.h"
 #include "server/runtime/net/service.h"
 

@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "server/core/auth/login_policy.h"
-#include "server/core/clients/client_consumers.h"
 #include "server/core/clients/connection.h"
-#include "server/core/queues/discards.h"
+#include "server/core/clients/consume/client_consumers.h"
+#include "server/core/queues/discards/discards.h"
 #include "server/core/queues/home_queues.h"
-#include "server/core/queues/loop_routes.h"
-#include "server/core/queues/paging.h"
+#include "server/core/queues/memory/paging.h"
+#include "server/core/queues/publish/loop_routes.h"
 
 namespace leveret::server {
 namespace {

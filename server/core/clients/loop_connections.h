@@ -16,7 +16,7 @@
 #include "server/core/auth/login.h"
 #include "server/core/clients/connection_counters.h"
 #include "server/core/clients/runtime_settings.h"
-#include "server/core/clients/socket_input.h"
+#include "server/core/clients/socket/socket_input.h"
 #include "server/core/rate_limits/publish_account.h"
 
 namespace leveret::server {

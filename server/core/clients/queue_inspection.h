@@ -6,7 +6,7 @@
 
 #include "config/rule/expression.h"
 #include "server/core/clients/connection.h"
-#include "server/core/queues/browser.h"
+#include "server/core/queues/inspection/browser.h"
 
 // Lets a client look at a queue without consuming from it. Used on the connection's loop.
 namespace leveret::server {

@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "server/core/clients/blocking_client.h"
-#include "server/core/clients/client_consumers.h"
-#include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/consume/client_consumers.h"
+#include "server/core/clients/publish/incoming_publish.h"
 
 namespace leveret::server {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "config/model/catalog.h"
-#include "server/core/control/queue_homes.h"
+#include "server/core/control/queues/queue_homes.h"
 #include "server/core/control/requests.h"
 #include "server/core/control/vhost.h"
 

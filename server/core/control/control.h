@@ -4,7 +4,7 @@
 #include "server/core/control/connections.h"
 #include "server/core/control/policies.h"
 #include "server/core/control/policy_sweep.h"
-#include "server/core/control/queue_homes.h"
+#include "server/core/control/queues/queue_homes.h"
 #include "server/core/control/turn.h"
 #include "server/core/control/vhost.h"
 #include "server/core/counters/router_totals.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "server/core/control/rows.h"
-#include "server/core/queues/stored_keys.h"
+#include "server/core/control/loading/rows.h"
+#include "server/core/queues/publish/stored_keys.h"
 
 namespace leveret::server {
 namespace {

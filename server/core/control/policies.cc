@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "exchange/types/delayed.h"
-#include "server/core/queues/stored_keys.h"
+#include "server/core/queues/publish/stored_keys.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "server/core/control/control.h"
-#include "server/core/control/exchanges.h"
-#include "server/core/control/key_queues.h"
+#include "server/core/control/queues/key_queues.h"
+#include "server/core/control/routes/exchanges.h"
 
 namespace leveret::server {
 

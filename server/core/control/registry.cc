@@ -4,12 +4,12 @@
 #include <cstddef>
 #include <utility>
 
-#include "server/core/control/apply.h"
-#include "server/core/control/cluster_id.h"
 #include "server/core/control/definition_events.h"
-#include "server/core/control/discarded_queues.h"
-#include "server/core/control/file_drift.h"
-#include "server/core/control/file_origins.h"
+#include "server/core/control/loading/apply.h"
+#include "server/core/control/loading/cluster_id.h"
+#include "server/core/control/loading/file_drift.h"
+#include "server/core/control/loading/file_origins.h"
+#include "server/core/control/queues/discarded_queues.h"
 #include "server/core/control/vhosts.h"
 #include "server/runtime/loop/call.h"
 

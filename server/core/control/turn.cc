@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "server/core/queues/home_queues.h"
-#include "server/core/queues/loop_routes.h"
+#include "server/core/queues/publish/loop_routes.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {

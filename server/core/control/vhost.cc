@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/core/queues/discarded_format.h"
-#include "server/core/queues/stored_keys.h"
-#include "server/core/queues/waiting_queues.h"
+#include "server/core/queues/dead_letters/waiting_queues.h"
+#include "server/core/queues/discards/discarded_format.h"
+#include "server/core/queues/publish/stored_keys.h"
 
 namespace leveret::server {
 

@@ -15,7 +15,7 @@
 #include "config/metadata/metadata_encode.h"
 #include "config/model/effective_policy.h"
 #include "exchange/route_builder.h"
-#include "server/core/control/shared_queue_settings.h"
+#include "server/core/control/queues/shared_queue_settings.h"
 #include "server/core/counters/flow_counts.h"
 #include "server/runtime/loop/loop.h"
 

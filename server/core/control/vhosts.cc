@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "config/model/exchange_types.h"
-#include "server/core/control/discarded_queues.h"
-#include "server/core/control/exchanges.h"
-#include "server/core/control/queue_deletion.h"
-#include "server/core/queues/stored_keys.h"
+#include "server/core/control/queues/discarded_queues.h"
+#include "server/core/control/queues/queue_deletion.h"
+#include "server/core/control/routes/exchanges.h"
+#include "server/core/queues/publish/stored_keys.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {

@@ -5,8 +5,8 @@
 
 namespace leveret::server {
 
-// What the loops share about kept messages; see queues/discard_keeper.h. It is a part of the
-// control loop. Any thread.
+// What the loops share about kept messages; see queues/discards/discard_keeper.h. It is a part of
+// the control loop. Any thread.
 struct DiscardBudget {
   // Messages since the start.
   std::atomic<std::uint64_t> kept = 0;

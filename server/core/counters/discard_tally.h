@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "queue/discard.h"
+#include "queue/removal/discard.h"
 
 namespace leveret::server {
 
@@ -16,7 +16,8 @@ using DiscardCounts = std::array<std::uint64_t, config::kDiscardReasonNames.size
 
 // What one queue or exchange has discarded.
 struct DiscardTally {
-  // Every message that leaves the broker unconsumed is counted here; see queues/discards.h.
+  // Every message that leaves the broker unconsumed is counted here; see
+  // queues/discards/discards.h.
   void add(const Discard& discard) {
     totals[index_of(discard.reason)] += discard.count;
     merge_discard(discard, &unreported);

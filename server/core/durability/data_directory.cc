@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "queue/store/format_file.h"
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/format_file.h"
+#include "queue/store/disk/posix_disk.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {

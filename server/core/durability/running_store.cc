@@ -7,8 +7,8 @@
 #include <stdexcept>
 #include <utility>
 
-#include "queue/store/file_name.h"
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/disk/posix_disk.h"
 #include "queue/store/store_progress.h"
 #include "queue/stream/segment.h"
 #include "server/runtime/loop/loop.h"

@@ -9,9 +9,9 @@
 
 #include "config/settings.h"
 #include "protocol/base/mutex.h"
+#include "queue/store/disk/worker.h"
 #include "queue/store/journal_thread.h"
 #include "queue/store/store.h"
-#include "queue/store/worker.h"
 #include "queue/stream/stream_store.h"
 #include "server/core/counters/histogram.h"
 #include "server/core/durability/commit_point.h"

@@ -3,7 +3,8 @@
 #include <string>
 #include <string_view>
 
-// Only its stored name ties a waiting queue to its target; see queues/waiting_queues.h.
+// Only its stored name ties a waiting queue to its target; see
+// queues/dead_letters/waiting_queues.h.
 namespace leveret::server {
 
 inline constexpr std::string_view kWaitingQueuePrefix = "amq.waiting-";

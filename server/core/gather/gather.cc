@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "protocol/big_endian.h"
-#include "queue/message_editor.h"
+#include "queue/message/message_editor.h"
 #include "server/core/gather/reply_json.h"
 
 namespace leveret::server {

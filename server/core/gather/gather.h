@@ -11,7 +11,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "protocol/base/clock.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "server/core/gather/gather_address.h"
 #include "server/core/gather/gather_budget.h"
 #include "server/core/gather/gather_options.h"

@@ -8,7 +8,7 @@
 #include "protocol/amqp10/stored_form.h"
 #include "protocol/base/base64.h"
 #include "protocol/utf8.h"
-#include "queue/message_view.h"
+#include "queue/message/message_view.h"
 #include "server/core/gather/json_syntax.h"
 #include "server/runtime/json/writer.h"
 

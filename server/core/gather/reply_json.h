@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <string>
 
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 namespace leveret::server {
 

@@ -4,7 +4,7 @@
 
 #include "config/model/router_settings.h"
 #include "config/rule/text_functions.h"
-#include "queue/message_view.h"
+#include "queue/message/message_view.h"
 
 namespace leveret::server {
 

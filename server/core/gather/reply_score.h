@@ -4,7 +4,7 @@
 
 #include "config/rule/value.h"
 #include "exchange/content/message_fields.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "server/core/gather/gather_options.h"
 
 namespace leveret::server {

@@ -3,7 +3,7 @@
 #include <functional>
 #include <string>
 
-#include "queue/message_editor.h"
+#include "queue/message/message_editor.h"
 #include "server/core/gather/gather_address.h"
 
 namespace leveret::server {

@@ -2,7 +2,7 @@
 
 #include <string_view>
 
-#include "queue/message_view.h"
+#include "queue/message/message_view.h"
 
 // A gather with `all` counts one reply for each queue. The queues share one stored request, so each
 // writes its identity into the reply address when the request leaves it. Any thread.

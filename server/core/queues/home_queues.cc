@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "server/core/durability/turn_journal.h"
-#include "server/core/queues/discard_keeper.h"
-#include "server/core/queues/loss_register.h"
-#include "server/core/queues/message_field_reader.h"
-#include "server/core/queues/publishing.h"
+#include "server/core/queues/delivery/message_field_reader.h"
+#include "server/core/queues/discards/discard_keeper.h"
+#include "server/core/queues/discards/loss_register.h"
+#include "server/core/queues/publish/publishing.h"
 
 namespace leveret::server {
 namespace {

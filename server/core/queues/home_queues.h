@@ -7,12 +7,12 @@
 #include <memory>
 #include <vector>
 
-#include "server/core/queues/dead_letter.h"
-#include "server/core/queues/duplicate_confirms.h"
-#include "server/core/queues/loop_budget.h"
-#include "server/core/queues/page_reads.h"
+#include "server/core/queues/dead_letters/dead_letter.h"
+#include "server/core/queues/dead_letters/waiting_queues.h"
+#include "server/core/queues/memory/loop_budget.h"
+#include "server/core/queues/memory/page_reads.h"
+#include "server/core/queues/publish/duplicate_confirms.h"
 #include "server/core/queues/queue_host.h"
-#include "server/core/queues/waiting_queues.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {

@@ -10,7 +10,8 @@ namespace leveret::server {
 
 class Loop;
 
-// The state of a queue while its deletion is undecided. control/queue_deletion.h lists the steps.
+// The state of a queue while its deletion is undecided. control/queues/queue_deletion.h lists the
+// steps.
 //
 // The conditions of queue.delete are checked twice, and between the checks the store has already
 // forgotten a durable queue. A message that arrives in those milliseconds makes an if-empty

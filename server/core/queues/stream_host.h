@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "queue/effects.h"
-#include "queue/paged_messages.h"
+#include "queue/paging/paged_messages.h"
 #include "queue/queue_counts.h"
 #include "queue/stream/readers.h"
 

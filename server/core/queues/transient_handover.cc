@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "server/core/durability/turn_journal.h"
-#include "server/core/queues/discards.h"
+#include "server/core/queues/discards/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/runtime/process/log_area.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 // The values that the store of MQTT's retained messages takes and returns.
 namespace leveret::server {

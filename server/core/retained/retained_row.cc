@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <sqlite3.h>
 
-#include "queue/store/crc32c.h"
+#include "queue/store/records/crc32c.h"
 
 namespace leveret::server::retained {
 namespace {

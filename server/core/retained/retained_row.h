@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "config/metadata/sqlite.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 // The tables of retained.db, which README.md describes. Errors of SQLite are thrown as
 // config::sqlite::Error.

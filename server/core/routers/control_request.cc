@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "protocol/utf8.h"
-#include "queue/message_view.h"
-#include "server/core/clients/access_check.h"
+#include "queue/message/message_view.h"
+#include "server/core/clients/access/access_check.h"
 #include "server/core/routers/router_report.h"
 
 namespace leveret::server {

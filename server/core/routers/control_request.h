@@ -8,7 +8,7 @@
 
 #include "config/model/access.h"
 #include "exchange/content/control_message.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 namespace leveret::server {
 

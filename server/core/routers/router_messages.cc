@@ -6,9 +6,9 @@
 #include <boost/json/object.hpp>
 #include <boost/json/serialize.hpp>
 
-#include "queue/message_editor.h"
-#include "server/core/queues/ingress.h"
-#include "server/core/queues/joint_publish.h"
+#include "queue/message/message_editor.h"
+#include "server/core/queues/publish/ingress.h"
+#include "server/core/queues/publish/joint_publish.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/log_area.h"
 

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "config/model/router_settings.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "server/core/routers/control_request.h"
 
 // Messages that a router publishes itself. Do not call these functions on the control loop.

@@ -6,8 +6,8 @@
 
 #include "config/model/refusals.h"
 #include "exchange/types/delayed.h"
-#include "server/core/control/discarded_queues.h"
-#include "server/core/control/queues.h"
+#include "server/core/control/queues/discarded_queues.h"
+#include "server/core/control/queues/queues.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/routers/control_queue_reader.h"
 #include "server/core/routers/router_messages.h"

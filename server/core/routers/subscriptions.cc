@@ -2,8 +2,8 @@
 
 #include "config/model/refusals.h"
 #include "exchange/content/subscription.h"
-#include "server/core/control/bindings.h"
-#include "server/core/control/rule_warnings.h"
+#include "server/core/control/routes/bindings.h"
+#include "server/core/control/routes/rule_warnings.h"
 #include "server/core/routers/routers.h"
 #include "server/runtime/process/log_area.h"
 

@@ -14,8 +14,8 @@
 #include "protocol/base/ids.h"
 #include "protocol/whole_publish.h"
 #include "queue/effects.h"
-#include "queue/message.h"
-#include "server/core/clients/client_consumers.h"
+#include "queue/message/message.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/frontends/amqp/publisher.h"
 #include "server/runtime/loop/mail.h"
 

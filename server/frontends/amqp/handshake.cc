@@ -5,7 +5,7 @@
 
 #include "protocol/link_headers.h"
 #include "protocol/sasl.h"
-#include "server/core/clients/authentication.h"
+#include "server/core/clients/access/authentication.h"
 #include "server/frontends/amqp/session.h"
 #include "server/runtime/process/log_area.h"
 

@@ -8,7 +8,7 @@
 #include "protocol/base/ids.h"
 #include "protocol/limits.h"
 #include "protocol/whole_publish.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "server/runtime/net/output_queue.h"
 
 namespace leveret::server {

@@ -6,7 +6,7 @@
 
 #include "protocol/big_endian.h"
 #include "protocol/frame.h"
-#include "server/core/clients/publish_throttle.h"
+#include "server/core/clients/publish/publish_throttle.h"
 
 namespace leveret::server {
 

@@ -7,7 +7,7 @@
 
 #include "exchange/route_event.h"
 #include "protocol/base/ids.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "server/core/clients/route_versions.h"
 
 namespace leveret::server {

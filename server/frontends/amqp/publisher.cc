@@ -4,7 +4,7 @@
 
 #include "protocol/methods.h"
 #include "protocol/properties.h"
-#include "queue/message_headers.h"
+#include "queue/message/message_headers.h"
 #include "server/core/queues/home_queues.h"
 #include "server/frontends/amqp/channel.h"
 #include "server/frontends/amqp/message_frames.h"

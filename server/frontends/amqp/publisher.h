@@ -9,10 +9,10 @@
 #include "protocol/amqp_error.h"
 #include "protocol/properties.h"
 #include "protocol/whole_publish.h"
-#include "server/core/clients/confirms.h"
 #include "server/core/clients/connection_state.h"
-#include "server/core/clients/incoming_publish.h"
-#include "server/core/clients/publish_transaction.h"
+#include "server/core/clients/publish/confirms.h"
+#include "server/core/clients/publish/incoming_publish.h"
+#include "server/core/clients/publish/publish_transaction.h"
 #include "server/frontends/amqp/publish_memo.h"
 
 namespace leveret::server {

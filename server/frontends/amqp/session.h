@@ -9,7 +9,7 @@
 
 #include "protocol/connection_fsm.h"
 #include "protocol/methods.h"
-#include "server/core/clients/socket_connection.h"
+#include "server/core/clients/socket/socket_connection.h"
 #include "server/frontends/amqp/channel_table.h"
 #include "server/frontends/amqp/handshake.h"
 

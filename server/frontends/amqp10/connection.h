@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/core/clients/socket_connection.h"
+#include "server/core/clients/socket/socket_connection.h"
 #include "server/frontends/amqp10/errors.h"
 #include "server/frontends/amqp10/handshake.h"
 

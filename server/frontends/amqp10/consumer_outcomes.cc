@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "protocol/utf8.h"
-#include "queue/amqp10_message.h"
+#include "queue/message/amqp10_message.h"
 #include "server/core/clients/store_state.h"
 #include "server/frontends/amqp10/consumer_link.h"
 #include "server/frontends/amqp10/link_kinds.h"

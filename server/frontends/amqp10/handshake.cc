@@ -6,8 +6,8 @@
 #include "protocol/amqp10/field_values.h"
 #include "protocol/limits.h"
 #include "server/core/auth/token.h"
-#include "server/core/clients/authentication.h"
-#include "server/core/clients/sasl_mechanisms.h"
+#include "server/core/clients/access/authentication.h"
+#include "server/core/clients/access/sasl_mechanisms.h"
 #include "server/frontends/amqp10/connection.h"
 #include "server/runtime/process/log_area.h"
 

@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "protocol/base/buffer.h"
-#include "server/core/clients/client_consumers.h"
 #include "server/core/clients/client_details.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/frontends/amqp10/errors.h"
 
 namespace leveret::server::amqp10 {

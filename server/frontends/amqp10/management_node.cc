@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "server/core/clients/authentication.h"
-#include "server/core/clients/direct_reply.h"
+#include "server/core/clients/access/authentication.h"
+#include "server/core/clients/publish/direct_reply.h"
 #include "server/frontends/amqp10/session.h"
 #include "server/runtime/process/log_area.h"
 

@@ -4,7 +4,7 @@
 
 #include "protocol/amqp10/field_values.h"
 #include "protocol/utf8.h"
-#include "server/core/clients/direct_reply.h"
+#include "server/core/clients/publish/direct_reply.h"
 #include "server/frontends/amqp10/errors.h"
 #include "server/frontends/amqp10/management_request.h"
 

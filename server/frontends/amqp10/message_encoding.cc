@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "protocol/amqp10/outgoing_message.h"
-#include "queue/amqp10_message.h"
+#include "queue/message/amqp10_message.h"
 #include "server/frontends/amqp10/connection.h"
 
 namespace leveret::server::amqp10 {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <map>
 
-#include "server/core/clients/ack_timeouts.h"
+#include "server/core/clients/consume/ack_timeouts.h"
 
 namespace leveret::server::amqp10 {
 

@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "protocol/amqp10/address.h"
-#include "server/core/clients/direct_reply.h"
-#include "server/core/queues/discards.h"
+#include "server/core/clients/publish/direct_reply.h"
+#include "server/core/queues/discards/discards.h"
 #include "server/frontends/amqp10/message_encoding.h"
 #include "server/frontends/amqp10/session.h"
 

@@ -6,7 +6,7 @@
 #include <memory>
 #include <string_view>
 
-#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/frontends/amqp10/connection.h"
 #include "server/frontends/amqp10/link.h"
 #include "server/frontends/amqp10/overdue_deliveries.h"

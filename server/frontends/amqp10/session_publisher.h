@@ -4,8 +4,8 @@
 #include <map>
 #include <optional>
 
-#include "server/core/clients/incoming_publish.h"
 #include "server/core/clients/outcome_queue.h"
+#include "server/core/clients/publish/incoming_publish.h"
 #include "server/core/clients/store_state.h"
 #include "server/frontends/amqp10/errors.h"
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string_view>
 
-#include "server/core/clients/socket_connection.h"
+#include "server/core/clients/socket/socket_connection.h"
 
 // Every client of an AMQP listener starts as a connection of 0-9-1. If its first eight bytes ask
 // for 1.0, that connection hands the socket over.

@@ -5,8 +5,8 @@
 
 #include "config/model/refusals.h"
 #include "protocol/utf8.h"
-#include "server/core/clients/direct_reply.h"
 #include "server/core/clients/names.h"
+#include "server/core/clients/publish/direct_reply.h"
 #include "server/frontends/amqp10/termini.h"
 #include "server/frontends/amqp10/terminus_resolver.h"
 

@@ -6,7 +6,7 @@
 
 #include "protocol/utf8.h"
 #include "server/core/auth/auth_service.h"
-#include "server/core/clients/topic_subscription.h"
+#include "server/core/clients/consume/topic_subscription.h"
 #include "server/frontends/amqp10/errors.h"
 
 namespace leveret::server::amqp10 {

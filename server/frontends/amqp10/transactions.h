@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/core/clients/publish_transaction.h"
+#include "server/core/clients/publish/publish_transaction.h"
 #include "server/frontends/amqp10/link.h"
 
 namespace leveret::server::amqp10 {

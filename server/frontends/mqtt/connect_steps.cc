@@ -6,9 +6,9 @@
 
 #include "protocol/limits.h"
 #include "protocol/mqtt/encoder.h"
-#include "server/core/clients/authentication.h"
-#include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/access/authentication.h"
 #include "server/core/clients/names.h"
+#include "server/core/clients/publish/incoming_publish.h"
 #include "server/frontends/mqtt/client_ids.h"
 #include "server/frontends/mqtt/inbound.h"
 #include "server/frontends/mqtt/ledger.h"

@@ -8,7 +8,7 @@
 #include "protocol/limits.h"
 #include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
-#include "queue/message_view.h"
+#include "queue/message/message_view.h"
 #include "server/frontends/mqtt/mqtt_connection.h"
 #include "server/frontends/mqtt/sessions/session_queue.h"
 #include "server/frontends/mqtt/sys_topics.h"

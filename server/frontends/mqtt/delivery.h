@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "protocol/base/clock.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "server/runtime/loop/mail.h"
 
 namespace leveret::server::mqtt {

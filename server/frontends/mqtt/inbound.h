@@ -7,8 +7,8 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "server/core/clients/incoming_publish.h"
 #include "server/core/clients/outcome_queue.h"
+#include "server/core/clients/publish/incoming_publish.h"
 #include "server/frontends/mqtt/ledger.h"
 #include "server/frontends/mqtt/message_mapping.h"
 

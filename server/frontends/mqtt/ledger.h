@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "protocol/field_table.h"
-#include "server/core/clients/socket_connection.h"
+#include "server/core/clients/socket/socket_connection.h"
 #include "server/frontends/mqtt/sessions/session_queue.h"
 
 namespace leveret::server::mqtt {

@@ -14,8 +14,8 @@
 #include "protocol/mqtt/topic_keys.h"
 #include "protocol/mqtt/topics.h"
 #include "protocol/utf8.h"
-#include "queue/message_editor.h"
-#include "queue/message_view.h"
+#include "queue/message/message_editor.h"
+#include "queue/message/message_view.h"
 #include "server/core/gather/gather_options.h"
 #include "server/frontends/mqtt/sessions/session_queue.h"
 

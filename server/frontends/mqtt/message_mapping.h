@@ -9,7 +9,7 @@
 #include "exchange/route_tables.h"
 #include "exchange/types/topic.h"
 #include "protocol/mqtt/packets.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 // Maps MQTT's messages to the broker's, and back. docs/mqtt.md has the table. Any thread.
 namespace leveret::server::mqtt {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "protocol/mqtt/decoder.h"
-#include "server/core/clients/client_consumers.h"
-#include "server/core/clients/incoming_publish.h"
-#include "server/core/clients/socket_connection.h"
+#include "server/core/clients/consume/client_consumers.h"
+#include "server/core/clients/publish/incoming_publish.h"
+#include "server/core/clients/socket/socket_connection.h"
 #include "server/frontends/mqtt/client_protocol.h"
 #include "server/frontends/mqtt/outbound.h"
 #include "server/frontends/mqtt/sessions/session_queue.h"

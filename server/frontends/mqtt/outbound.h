@@ -8,8 +8,8 @@
 
 #include "protocol/mqtt/in_flight.h"
 #include "protocol/mqtt/packets.h"
-#include "queue/ring.h"
-#include "server/core/clients/client_consumers.h"
+#include "queue/containers/ring.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/frontends/mqtt/delivery.h"
 #include "server/frontends/mqtt/publish_writer.h"
 #include "server/frontends/mqtt/retained_feed.h"

@@ -8,7 +8,7 @@
 
 #include "exchange/binding.h"
 #include "protocol/mqtt/topics.h"
-#include "server/core/clients/access_check.h"
+#include "server/core/clients/access/access_check.h"
 #include "server/core/clients/connection_state.h"
 #include "server/frontends/mqtt/message_mapping.h"
 

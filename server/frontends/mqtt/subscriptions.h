@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "protocol/mqtt/decoder.h"
-#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/frontends/mqtt/sessions/session_queue.h"
 #include "server/frontends/mqtt/subscription_set.h"
 #include "server/frontends/mqtt/sys_feed.h"

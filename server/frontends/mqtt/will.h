@@ -4,7 +4,7 @@
 #include <string>
 
 #include "server/core/auth/identity.h"
-#include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/publish/incoming_publish.h"
 #include "server/frontends/mqtt/message_mapping.h"
 #include "server/runtime/loop/loop.h"
 

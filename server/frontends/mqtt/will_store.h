@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "server/frontends/mqtt/will.h"
 #include "server/runtime/loop/loop.h"
 

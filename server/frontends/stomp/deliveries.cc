@@ -4,7 +4,7 @@
 
 #include "config/model/refusals.h"
 #include "protocol/stomp/destination.h"
-#include "queue/message_view.h"
+#include "queue/message/message_view.h"
 #include "server/frontends/stomp/session.h"
 
 namespace leveret::server::stomp {

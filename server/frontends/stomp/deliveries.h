@@ -4,7 +4,7 @@
 #include <string>
 
 #include "protocol/stomp/message_mapping.h"
-#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/frontends/stomp/common.h"
 
 namespace leveret::server::stomp {

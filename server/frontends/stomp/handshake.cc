@@ -5,7 +5,7 @@
 
 #include "protocol/limits.h"
 #include "protocol/stomp/destination.h"
-#include "server/core/clients/authentication.h"
+#include "server/core/clients/access/authentication.h"
 #include "server/core/clients/names.h"
 #include "server/frontends/stomp/session.h"
 #include "server/runtime/process/host_name.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "protocol/stomp/destination.h"
-#include "server/core/clients/incoming_publish.h"
+#include "server/core/clients/publish/incoming_publish.h"
 #include "server/frontends/stomp/common.h"
 
 namespace leveret::server::stomp {

@@ -10,9 +10,9 @@
 
 #include "protocol/stomp/frame_parser.h"
 #include "protocol/stomp/frame_writer.h"
-#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/core/clients/outcome_queue.h"
-#include "server/core/clients/socket_connection.h"
+#include "server/core/clients/socket/socket_connection.h"
 #include "server/frontends/stomp/common.h"
 #include "server/frontends/stomp/deliveries.h"
 #include "server/frontends/stomp/handshake.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "config/rule/expression.h"
-#include "server/core/clients/client_consumers.h"
+#include "server/core/clients/consume/client_consumers.h"
 #include "server/frontends/stomp/common.h"
 #include "server/frontends/stomp/requests.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/clients/publish_transaction.h"
+#include "server/core/clients/publish/publish_transaction.h"
 #include "server/frontends/stomp/common.h"
 #include "server/frontends/stomp/deliveries.h"
 #include "server/frontends/stomp/sender.h"

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <fmt/format.h>
 
-#include "queue/store/crc32c.h"
-#include "queue/store/format_file.h"
-#include "queue/store/record.h"
+#include "queue/store/disk/format_file.h"
+#include "queue/store/records/crc32c.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::backup {
 namespace {

@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "queue/store/file_name.h"
+#include "queue/store/disk/file_name.h"
 #include "server/ha/backup/archive.h"
 #include "server/runtime/process/log_area.h"
 

@@ -12,8 +12,8 @@
 
 #include "config/metadata/metadata_database.h"
 #include "config/model/links_stopped.h"
-#include "queue/store/format_file.h"
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/format_file.h"
+#include "queue/store/disk/posix_disk.h"
 #include "queue/stream/check.h"
 #include "server/core/durability/data_directory.h"
 #include "server/ha/backup/archive.h"

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "protocol/base/mutex.h"
-#include "queue/store/disk.h"
+#include "queue/store/disk/disk.h"
 
 namespace leveret::backup {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "protocol/base/mutex.h"
-#include "queue/store/worker.h"
+#include "queue/store/disk/worker.h"
 #include "server/ha/backup/snapshot.h"
 #include "server/ha/replication/files.h"
 

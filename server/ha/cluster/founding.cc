@@ -5,7 +5,7 @@
 #include <fmt/ranges.h>
 #include <vector>
 
-#include "queue/store/recovery.h"
+#include "queue/store/recovery/recovery.h"
 #include "queue/stream/survey.h"
 #include "server/ha/cluster/hard_state.h"
 #include "server/ha/replication/replica.h"

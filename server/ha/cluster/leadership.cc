@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 #include "server/ha/cluster/free_space.h"
 #include "server/ha/cluster/membership.h"
 

@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 #include "server/ha/cluster/founding.h"
 #include "server/ha/cluster/free_space.h"
 #include "server/ha/cluster/membership.h"

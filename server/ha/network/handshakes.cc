@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 #include "server/ha/network/tcp_state.h"
 #include "server/runtime/process/log_area.h"
 

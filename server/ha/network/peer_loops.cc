@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "queue/store/file_name.h"
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/disk/posix_disk.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/net/listener.h"
 #include "server/runtime/process/log_area.h"

@@ -1,6 +1,6 @@
 #include "server/ha/network/tunnel.h"
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::server {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "protocol/base/crypto.h"
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::replication {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "queue/store/format_file.h"
+#include "queue/store/disk/format_file.h"
 #include "server/ha/replication/applier.h"
 #include "server/ha/replication/mirrored_file.h"
 #include "server/ha/replication/staging.h"

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "protocol/base/clock.h"
-#include "queue/store/worker.h"
+#include "queue/store/disk/worker.h"
 #include "server/ha/replication/files.h"
 
 namespace leveret::replication {

@@ -4,7 +4,7 @@
 #include <array>
 #include <cerrno>
 
-#include "queue/store/file_name.h"
+#include "queue/store/disk/file_name.h"
 #include "queue/stream/segment.h"
 
 namespace leveret::replication {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "queue/store/disk.h"
+#include "queue/store/disk/disk.h"
 
 // Which files of a data directory are replicated, and helpers that turn disk errors into
 // exceptions. A replica does not continue after a disk error.

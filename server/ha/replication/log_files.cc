@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "queue/store/record_reader.h"
+#include "queue/store/records/record_reader.h"
 #include "server/ha/replication/mirrored_file.h"
 
 namespace leveret::replication {

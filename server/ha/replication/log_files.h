@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "protocol/base/clock.h"
-#include "queue/store/file_name.h"
+#include "queue/store/disk/file_name.h"
 #include "server/ha/replication/entry.h"
 #include "server/ha/replication/files.h"
 

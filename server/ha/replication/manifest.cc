@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "protocol/base/zeros.h"
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 #include "server/ha/replication/wire.h"
 #include "server/runtime/process/log_area.h"
 

@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <cstddef>
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 
 namespace leveret::replication {
 namespace {

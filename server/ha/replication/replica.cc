@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "queue/store/format_file.h"
+#include "queue/store/disk/format_file.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::replication {

@@ -4,7 +4,7 @@
 
 #include "protocol/base/crypto.h"
 #include "protocol/base/zeros.h"
-#include "queue/store/record_reader.h"
+#include "queue/store/records/record_reader.h"
 #include "queue/stream/segment.h"
 
 namespace leveret::replication {

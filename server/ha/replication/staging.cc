@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "protocol/base/crypto.h"
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 #include "queue/stream/segment.h"
 #include "server/ha/replication/snapshot_source.h"
 #include "server/runtime/process/log_area.h"

@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "queue/store/format_file.h"
+#include "queue/store/disk/format_file.h"
 #include "server/ha/replication/mirrored_file.h"
 #include "server/ha/replication/replica.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "queue/store/record.h"
+#include "queue/store/records/record.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::replication {

@@ -8,7 +8,7 @@
 
 #include <boost/algorithm/string/predicate.hpp>
 
-#include "server/core/clients/access_check.h"
+#include "server/core/clients/access/access_check.h"
 
 namespace leveret::server {
 namespace {

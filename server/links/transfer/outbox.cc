@@ -8,7 +8,7 @@
 #include "exchange/types/delayed.h"
 #include "protocol/base/words.h"
 #include "protocol/limits.h"
-#include "queue/message_headers.h"
+#include "queue/message/message_headers.h"
 #include "server/links/transfer/properties.h"
 
 namespace leveret::server {

@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "server/management/api/clients/logins.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/lanes.h"
-#include "server/management/api/logins.h"
 
 namespace leveret::server {
 

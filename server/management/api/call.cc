@@ -6,7 +6,7 @@
 
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
-#include "server/core/queues/waiting_queues.h"
+#include "server/core/queues/dead_letters/waiting_queues.h"
 
 namespace leveret::server {
 namespace {

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <string>
 
+#include "server/management/api/definitions/limits.h"
 #include "server/management/api/endpoints.h"
-#include "server/management/api/limits.h"
 #include "server/runtime/http/service.h"
 
 namespace leveret::server {

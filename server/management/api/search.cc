@@ -8,7 +8,7 @@
 #include <boost/algorithm/string/predicate.hpp>
 
 #include "protocol/base/spelling.h"
-#include "server/management/api/catalog_calls.h"
+#include "server/management/api/definitions/catalog_calls.h"
 #include "server/management/api/endpoints.h"
 
 // Finds the objects whose name contains a text, shortest name first. If there are none, it finds

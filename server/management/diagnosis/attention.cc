@@ -13,7 +13,7 @@
 #include <utility>
 
 #include "config/model/federation_settings.h"
-#include "server/core/queues/exchange_tallies.h"
+#include "server/core/queues/inspection/exchange_tallies.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 #include "server/management/diagnosis/setup_findings.h"
 #include "server/management/statistics/low_disks.h"

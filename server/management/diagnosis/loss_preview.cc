@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "server/core/queues/browser.h"
+#include "server/core/queues/inspection/browser.h"
 
 namespace leveret::server {
 

@@ -11,7 +11,7 @@
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
 #include "protocol/utf8.h"
-#include "server/core/queues/waiting_queues.h"
+#include "server/core/queues/dead_letters/waiting_queues.h"
 #include "server/frontends/mqtt/sessions/names.h"
 #include "server/management/ui/texts.h"
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/core/queues/loss_register.h"
+#include "server/core/queues/discards/loss_register.h"
 #include "server/management/statistics/stats_snapshot.h"
 
 namespace leveret::server {

@@ -2,7 +2,7 @@
 
 #include <cstdlib>
 
-#include "server/core/control/cluster_id.h"
+#include "server/core/control/loading/cluster_id.h"
 #include "server/runtime/process/host_name.h"
 
 namespace leveret::server {

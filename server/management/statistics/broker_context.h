@@ -11,7 +11,7 @@
 #include "server/core/auth/login.h"
 #include "server/core/control/registry.h"
 #include "server/core/durability/running_store.h"
-#include "server/core/queues/loss_register.h"
+#include "server/core/queues/discards/loss_register.h"
 #include "server/ha/replication/controls.h"
 #include "server/management/statistics/reloads.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/core/control/file_drift.h"
+#include "server/core/control/loading/file_drift.h"
 
 namespace leveret::server {
 

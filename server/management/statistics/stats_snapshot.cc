@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <utility>
 
-#include "server/core/clients/client_consumers.h"
-#include "server/core/clients/loop_gathers.h"
+#include "server/core/clients/consume/client_consumers.h"
+#include "server/core/clients/publish/loop_gathers.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/management/statistics/batches.h"

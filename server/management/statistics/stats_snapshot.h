@@ -10,7 +10,7 @@
 #include "server/core/clients/connection_state.h"
 #include "server/core/control/listing.h"
 #include "server/core/counters/gather_counts.h"
-#include "server/core/queues/queue_state.h"
+#include "server/core/queues/inspection/queue_state.h"
 #include "server/management/statistics/broker_context.h"
 
 // Reads the current state of the broker's objects. Call these functions from a thread that may

@@ -8,7 +8,7 @@
 #include "server/core/clients/connection.h"
 #include "server/core/clients/loop_connections.h"
 #include "server/core/queues/home_queues.h"
-#include "server/core/queues/stored_keys.h"
+#include "server/core/queues/publish/stored_keys.h"
 #include "server/management/statistics/batches.h"
 #include "server/management/statistics/flows.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "protocol/base/ids.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 #include "queue/settlement.h"
 
 // What loops send each other. The frequent kinds are plain values; everything rare is a Task.

@@ -8,7 +8,7 @@
 #include <sys/uio.h>
 
 #include "protocol/base/buffer.h"
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 namespace leveret::server {
 

@@ -3,7 +3,7 @@
 #include <cstdint>
 
 #include "config/settings.h"
-#include "queue/page.h"
+#include "queue/paging/page.h"
 
 namespace leveret::server {
 

@@ -10,8 +10,8 @@
 #include "exchange/extra_keys.h"
 #include "exchange/types/delayed.h"
 #include "exchange/types/slip_headers.h"
-#include "server/core/control/rows.h"
-#include "server/management/api/route_step.h"
+#include "server/core/control/loading/rows.h"
+#include "server/management/api/routing/route_step.h"
 #include "server/tools/ctl/views/views.h"
 
 namespace leveret::server {

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include <utility>
 
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/posix_disk.h"
 #include "server/ha/backup/snapshot.h"
 #include "server/tools/ctl/invocation.h"
 

@@ -14,12 +14,12 @@
 #include <vector>
 
 #include "config/metadata/metadata_recovery.h"
-#include "queue/store/file_name.h"
-#include "queue/store/format_file.h"
-#include "queue/store/posix_disk.h"
-#include "queue/store/repair.h"
+#include "queue/store/checks/repair.h"
+#include "queue/store/checks/verify.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/disk/format_file.h"
+#include "queue/store/disk/posix_disk.h"
 #include "queue/store/store_progress.h"
-#include "queue/store/verify.h"
 #include "queue/stream/check.h"
 #include "server/core/durability/data_directory.h"
 #include "server/ha/replication/replica.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "queue/store/verify.h"
+#include "queue/store/checks/verify.h"
 #include "server/tools/store_check/definitions_check.h"
 #include "server/tools/store_check/retained_check.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "queue/store/record_reader.h"
+#include "queue/store/records/record_reader.h"
 
 // SQLite changes a database when it opens it, so a check works on a copy.
 namespace leveret::server {

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "queue/store/crc32c.h"
+#include "queue/store/disk/posix_disk.h"
 #include "queue/store/journal.h"
-#include "queue/store/posix_disk.h"
+#include "queue/store/records/crc32c.h"
 
 // What a turn's messages cost on their way into the journal, without the disk: files are in
 // /dev/shm, so a write is the system call and the kernel's copy.

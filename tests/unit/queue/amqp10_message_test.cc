@@ -1,4 +1,4 @@
-#include "queue/amqp10_message.h"
+#include "queue/message/amqp10_message.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
@@ -8,7 +8,7 @@
 
 #include "protocol/amqp10/incoming_message.h"
 #include "protocol/amqp10/outgoing_message.h"
-#include "queue/message_headers.h"
+#include "queue/message/message_headers.h"
 
 namespace leveret::protocol::amqp10::amqp10_message_test {
 namespace {

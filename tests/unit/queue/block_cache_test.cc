@@ -1,4 +1,4 @@
-#include "queue/block_cache.h"
+#include "queue/memory/block_cache.h"
 
 #include <algorithm>
 #include <cstdint>

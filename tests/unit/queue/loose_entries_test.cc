@@ -1,4 +1,4 @@
-#include "queue/loose_entries.h"
+#include "queue/containers/loose_entries.h"
 
 #include <cstdint>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "queue/message_headers.h"
+#include "queue/message/message_headers.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

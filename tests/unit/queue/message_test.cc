@@ -1,4 +1,4 @@
-#include "queue/message.h"
+#include "queue/message/message.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

@@ -1,4 +1,4 @@
-#include "queue/page.h"
+#include "queue/paging/page.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

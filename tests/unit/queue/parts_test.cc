@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "queue/consumer_set.h"
-#include "queue/deadlines.h"
-#include "queue/ready_list.h"
-#include "queue/ring.h"
+#include "queue/containers/consumer_set.h"
+#include "queue/containers/deadlines.h"
+#include "queue/containers/ready_list.h"
+#include "queue/containers/ring.h"
 #include "tests/unit/queue/script.h"
 
 namespace leveret::queue::test::parts_test {

@@ -10,7 +10,7 @@
 #include <tuple>
 #include <vector>
 
-#include "queue/message_editor.h"
+#include "queue/message/message_editor.h"
 #include "tests/unit/queue/page_disk.h"
 #include "tests/unit/queue/script.h"
 

@@ -3,7 +3,7 @@
 #include <map>
 #include <rapidcheck/gtest.h>
 
-#include "queue/ready_list.h"
+#include "queue/containers/ready_list.h"
 #include "tests/unit/queue/script.h"
 
 // A ready list whose middle is on the disk, against one that is all in memory.

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "queue/memory_count.h"
+#include "queue/memory/memory_count.h"
 #include "tests/unit/queue/selecting_queue.h"
 #include "tests/unit/queue/selection_rig.h"
 

@@ -1,4 +1,4 @@
-#include "queue/sparse_seq_set.h"
+#include "queue/containers/sparse_seq_set.h"
 
 #include <cstdint>
 #include <gtest/gtest.h>

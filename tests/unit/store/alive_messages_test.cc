@@ -1,4 +1,4 @@
-#include "queue/store/alive_messages.h"
+#include "queue/store/recovery/alive_messages.h"
 
 #include <gtest/gtest.h>
 #include <set>

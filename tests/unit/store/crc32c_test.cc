@@ -1,4 +1,4 @@
-#include "queue/store/crc32c.h"
+#include "queue/store/records/crc32c.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

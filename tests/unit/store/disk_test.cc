@@ -1,5 +1,5 @@
 // What both disks promise: the real one and the one of simulations.
-#include "queue/store/disk.h"
+#include "queue/store/disk/disk.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -9,7 +9,7 @@
 
 #include "disk_words.h"
 #include "fake_disk.h"
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/posix_disk.h"
 
 namespace leveret::queue::store::disk_test {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "queue/store/disk.h"
-#include "queue/store/file_name.h"
+#include "queue/store/disk/disk.h"
+#include "queue/store/disk/file_name.h"
 
 // Short words for tests of disks. All of them fail the test, or throw, where the disk fails.
 namespace leveret::queue::store {

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "fake_inode.h"
-#include "queue/store/disk.h"
+#include "queue/store/disk/disk.h"
 
 namespace leveret::queue::store {
 

@@ -1,4 +1,4 @@
-#include "queue/store/file_name.h"
+#include "queue/store/disk/file_name.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "queue/store/format_file.h"
+#include "queue/store/disk/format_file.h"
 
 #include <cerrno>
 #include <gtest/gtest.h>

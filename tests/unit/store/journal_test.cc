@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "disk_words.h"
-#include "queue/store/disk_budget.h"
+#include "queue/store/disk/disk_budget.h"
 #include "store_words.h"
 
 namespace leveret::queue::store::journal_test {

@@ -1,4 +1,4 @@
-#include "queue/store/message_record.h"
+#include "queue/store/records/message_record.h"
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>

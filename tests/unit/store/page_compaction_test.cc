@@ -1,4 +1,4 @@
-#include "queue/store/page_compaction.h"
+#include "queue/store/pages/page_compaction.h"
 
 #include <cerrno>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "disk_words.h"
-#include "queue/store/repair.h"
+#include "queue/store/checks/repair.h"
 #include "sample_store.h"
 #include "store_rig.h"
 #include "store_words.h"

@@ -1,4 +1,4 @@
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/posix_disk.h"
 
 #include <cerrno>
 #include <csignal>

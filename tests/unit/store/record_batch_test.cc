@@ -1,4 +1,4 @@
-#include "queue/store/record_batch.h"
+#include "queue/store/records/record_batch.h"
 
 #include <gtest/gtest.h>
 

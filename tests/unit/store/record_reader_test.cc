@@ -1,4 +1,4 @@
-#include "queue/store/record_reader.h"
+#include "queue/store/records/record_reader.h"
 
 #include <algorithm>
 #include <cerrno>

@@ -1,10 +1,10 @@
 #include <algorithm>
 #include <gtest/gtest.h>
 
-#include "queue/store/file_name.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/pages/segments.h"
 #include "queue/store/queue_state.h"
 #include "queue/store/saved_state.h"
-#include "queue/store/segments.h"
 #include "tests/unit/store/fake_disk.h"
 #include "tests/unit/store/small_broker.h"
 

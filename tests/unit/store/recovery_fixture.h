@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "disk_words.h"
-#include "queue/store/recovery.h"
+#include "queue/store/recovery/recovery.h"
 #include "queue/store/saved_state.h"
 #include "store_words.h"
 

@@ -1,4 +1,4 @@
-#include "queue/store/recovery.h"
+#include "queue/store/recovery/recovery.h"
 
 #include <array>
 #include <cerrno>

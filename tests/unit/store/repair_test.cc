@@ -1,10 +1,10 @@
-#include "queue/store/repair.h"
+#include "queue/store/checks/repair.h"
 
 #include <algorithm>
 #include <gtest/gtest.h>
 #include <iterator>
 
-#include "queue/store/file_name.h"
+#include "queue/store/disk/file_name.h"
 #include "tests/unit/store/sample_store.h"
 
 namespace leveret::queue::store::repair_test {

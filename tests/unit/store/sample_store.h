@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "queue/store/verify.h"
+#include "queue/store/checks/verify.h"
 #include "tests/unit/store/fake_disk.h"
 #include "tests/unit/store/small_broker.h"
 

@@ -1,4 +1,4 @@
-#include "queue/store/segments.h"
+#include "queue/store/pages/segments.h"
 
 #include <cerrno>
 #include <gtest/gtest.h>

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "queue/message_editor.h"
-#include "queue/store/segments.h"
+#include "queue/message/message_editor.h"
+#include "queue/store/pages/segments.h"
 #include "tests/unit/store/fake_disk.h"
 
 namespace leveret::queue::store::shared_bodies_test {

@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "fake_disk.h"
-#include "queue/store/file_name.h"
-#include "queue/store/record_batch.h"
-#include "queue/store/record_reader.h"
-#include "queue/store/recovery.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/records/record_batch.h"
+#include "queue/store/records/record_reader.h"
+#include "queue/store/recovery/recovery.h"
 
 // Short words for tests of what the store writes and reads.
 namespace leveret::queue::store {

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "protocol/amqp10/stored_form.h"
-#include "queue/store/file_check.h"
-#include "queue/store/repair.h"
+#include "queue/store/checks/file_check.h"
+#include "queue/store/checks/repair.h"
 #include "sample_store.h"
 #include "store_rig.h"
 

@@ -1,8 +1,8 @@
 #include <algorithm>
 #include <gtest/gtest.h>
 
-#include "queue/store/file_name.h"
-#include "queue/store/record_reader.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/records/record_reader.h"
 #include "queue/store/saved_state.h"
 #include "tests/unit/store/disk_words.h"
 #include "tests/unit/store/sample_store.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "config/model/refusals.h"
-#include "server/core/clients/direct_reply.h"
+#include "server/core/clients/publish/direct_reply.h"
 #include "server/frontends/amqp/methods/dispatch.h"
 #include "server/frontends/amqp/methods/reply.h"
 

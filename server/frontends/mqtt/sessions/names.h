@@ -9,7 +9,7 @@
 
 #include "exchange/types/mqtt_filters.h"
 #include "server/core/queues/managed_queues.h"
-#include "server/core/queues/stored_keys.h"
+#include "server/core/queues/publish/stored_keys.h"
 
 // The names of the queues that hold MQTT sessions. Any thread.
 namespace leveret::server::mqtt {

@@ -6,8 +6,8 @@
 #include "exchange/extra_keys.h"
 #include "exchange/route_tables.h"
 #include "protocol/mqtt/topic_keys.h"
-#include "queue/message_view.h"
-#include "server/core/queues/loop_routes.h"
+#include "queue/message/message_view.h"
+#include "server/core/queues/publish/loop_routes.h"
 #include "server/frontends/mqtt/sessions/names.h"
 
 namespace leveret::server::mqtt {

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "queue/expendable_messages.h"
+#include "queue/removal/expendable_messages.h"
 #include "server/core/queues/queue_identity.h"
 #include "server/runtime/loop/loop.h"
 

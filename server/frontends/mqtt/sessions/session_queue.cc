@@ -5,7 +5,7 @@
 
 #include "queue/store/open_record.h"
 #include "server/core/clients/questions.h"
-#include "server/core/control/queue_deletion.h"
+#include "server/core/control/queues/queue_deletion.h"
 #include "server/core/durability/turn_journal.h"
 
 namespace leveret::server::mqtt {

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "server/core/clients/connection.h"
+#include "server/core/queues/delivery/receiver.h"
 #include "server/core/queues/queue_host.h"
-#include "server/core/queues/receiver.h"
 #include "server/frontends/mqtt/sessions/definitions.h"
 #include "server/frontends/mqtt/sessions/names.h"
 

@@ -7,7 +7,7 @@
 #include "config/listener_kinds.h"
 #include "exchange/types/mqtt_binding.h"
 #include "protocol/mqtt/topic_keys.h"
-#include "server/core/control/bindings.h"
+#include "server/core/control/routes/bindings.h"
 #include "server/frontends/mqtt/sessions/names.h"
 
 namespace leveret::server::mqtt {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "server/core/control/file_origins.h"
+#include "server/core/control/loading/file_origins.h"
 
 namespace leveret::server::mqtt {
 

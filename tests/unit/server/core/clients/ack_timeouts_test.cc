@@ -1,4 +1,4 @@
-#include "server/core/clients/ack_timeouts.h"
+#include "server/core/clients/consume/ack_timeouts.h"
 
 #include <gtest/gtest.h>
 #include <map>

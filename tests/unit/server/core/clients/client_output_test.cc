@@ -1,4 +1,4 @@
-#include "server/core/clients/client_output.h"
+#include "server/core/clients/socket/client_output.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "server/core/clients/confirms.h"
+#include "server/core/clients/publish/confirms.h"
 
 #include <algorithm>
 #include <cstdint>

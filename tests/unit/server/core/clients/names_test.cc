@@ -6,7 +6,7 @@
 #include <string>
 #include <tuple>
 
-#include "server/core/clients/direct_reply.h"
+#include "server/core/clients/publish/direct_reply.h"
 
 namespace leveret::server::names_test {
 namespace {

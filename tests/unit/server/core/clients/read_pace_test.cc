@@ -1,4 +1,4 @@
-#include "server/core/clients/read_pace.h"
+#include "server/core/clients/socket/read_pace.h"
 
 #include <algorithm>
 #include <cstddef>

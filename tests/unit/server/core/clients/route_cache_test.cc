@@ -1,4 +1,4 @@
-#include "server/core/clients/route_cache.h"
+#include "server/core/clients/publish/route_cache.h"
 
 #include <gtest/gtest.h>
 #include <map>

@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "protocol/base/words.h"
-#include "server/core/clients/authentication.h"
-#include "server/core/clients/client_consumers.h"
-#include "server/core/clients/incoming_publish.h"
-#include "server/core/clients/socket_connection.h"
+#include "server/core/clients/access/authentication.h"
+#include "server/core/clients/consume/client_consumers.h"
+#include "server/core/clients/publish/incoming_publish.h"
+#include "server/core/clients/socket/socket_connection.h"
 #include "server/runtime/net/tcp_transport.h"
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"

@@ -1,4 +1,4 @@
-#include "server/core/clients/socket_input.h"
+#include "server/core/clients/socket/socket_input.h"
 
 #include <cstddef>
 #include <gtest/gtest.h>

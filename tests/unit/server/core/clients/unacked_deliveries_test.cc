@@ -1,4 +1,4 @@
-#include "server/core/clients/unacked_deliveries.h"
+#include "server/core/clients/consume/unacked_deliveries.h"
 
 #include <cstdint>
 #include <gtest/gtest.h>

@@ -6,10 +6,10 @@
 #include <memory>
 #include <string>
 
-#include "server/core/control/queue_deletion.h"
-#include "server/core/control/queues.h"
+#include "server/core/control/queues/queue_deletion.h"
+#include "server/core/control/queues/queues.h"
 #include "server/core/queues/home_queues.h"
-#include "server/core/queues/loop_routes.h"
+#include "server/core/queues/publish/loop_routes.h"
 #include "tests/unit/server/running_broker.h"
 
 namespace leveret::server::control_test {

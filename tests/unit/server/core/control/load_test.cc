@@ -4,8 +4,8 @@
 
 #include "config/metadata/metadata_database.h"
 #include "server/core/control/control.h"
-#include "server/core/control/queue_deletion.h"
-#include "server/core/control/queues.h"
+#include "server/core/control/queues/queue_deletion.h"
+#include "server/core/control/queues/queues.h"
 #include "tests/unit/server/running_broker.h"
 
 namespace leveret::server::load_test {

@@ -1,4 +1,4 @@
-#include "server/core/control/queue_homes.h"
+#include "server/core/control/queues/queue_homes.h"
 
 #include <algorithm>
 #include <gtest/gtest.h>

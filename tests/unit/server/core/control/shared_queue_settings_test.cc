@@ -1,4 +1,4 @@
-#include "server/core/control/shared_queue_settings.h"
+#include "server/core/control/queues/shared_queue_settings.h"
 
 #include <cstdint>
 #include <gtest/gtest.h>

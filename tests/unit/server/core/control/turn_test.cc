@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 #include <string>
 
-#include "server/core/control/queues.h"
+#include "server/core/control/queues/queues.h"
 #include "tests/unit/server/running_broker.h"
 
 namespace leveret::server::turn_test {

@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "server/core/control/bindings.h"
-#include "server/core/control/exchanges.h"
 #include "server/core/control/listing.h"
-#include "server/core/control/queues.h"
-#include "server/core/queues/loop_routes.h"
+#include "server/core/control/queues/queues.h"
+#include "server/core/control/routes/bindings.h"
+#include "server/core/control/routes/exchanges.h"
+#include "server/core/queues/publish/loop_routes.h"
 #include "tests/unit/server/running_broker.h"
 #include "tests/unit/server/wire_client.h"
 

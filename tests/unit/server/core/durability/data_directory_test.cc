@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "queue/store/format_file.h"
+#include "queue/store/disk/format_file.h"
 
 namespace leveret::server::data_directory_test {
 namespace {

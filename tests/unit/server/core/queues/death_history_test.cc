@@ -1,4 +1,4 @@
-#include "server/core/queues/death_history.h"
+#include "server/core/queues/dead_letters/death_history.h"
 
 #include <gtest/gtest.h>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "server/core/queues/delayed_message.h"
+#include "server/core/queues/publish/delayed_message.h"
 
 #include <gtest/gtest.h>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "server/core/queues/delivery_count.h"
+#include "server/core/queues/delivery/delivery_count.h"
 
 #include <gtest/gtest.h>
 #include <string>

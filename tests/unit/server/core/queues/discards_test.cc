@@ -1,10 +1,10 @@
-#include "server/core/queues/discards.h"
+#include "server/core/queues/discards/discards.h"
 
 #include <array>
 #include <gtest/gtest.h>
 #include <string>
 
-#include "server/core/queues/loss_register.h"
+#include "server/core/queues/discards/loss_register.h"
 #include "server/core/queues/queue_identity.h"
 #include "tests/sim/sim_clock.h"
 

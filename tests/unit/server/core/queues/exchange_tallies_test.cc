@@ -1,4 +1,4 @@
-#include "server/core/queues/exchange_tallies.h"
+#include "server/core/queues/inspection/exchange_tallies.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "server/core/queues/message_history.h"
+#include "server/core/queues/publish/message_history.h"
 
 #include <gtest/gtest.h>
 #include <string>

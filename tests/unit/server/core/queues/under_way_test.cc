@@ -1,4 +1,4 @@
-#include "server/core/queues/under_way.h"
+#include "server/core/queues/publish/under_way.h"
 
 #include <gtest/gtest.h>
 #include <vector>

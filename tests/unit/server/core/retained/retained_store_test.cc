@@ -1,7 +1,7 @@
 #include <filesystem>
 #include <gtest/gtest.h>
 
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/posix_disk.h"
 #include "retained_rig.h"
 #include "server/ha/replication/applier.h"
 #include "server/ha/replication/database_on_disk.h"

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "queue/store/posix_disk.h"
+#include "queue/store/disk/posix_disk.h"
 #include "rig.h"
 #include "server/ha/replication/applier.h"
 #include "server/ha/replication/tapped_disk.h"

@@ -1,4 +1,4 @@
-#include "server/management/api/message_filter.h"
+#include "server/management/api/messages/message_filter.h"
 
 #include <cstdint>
 #include <gtest/gtest.h>

@@ -1,0 +1,79 @@
+#include "queue/store/disk/reserve.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace leveret::queue::store {
+
+bool Reserve::open() {
+  if (file_) return true;
+  auto found = disk_.open(kFileName, Disk::OpenMode::kReadWrite);
+  if (!found) return false;
+  const auto size = (*found)->size();
+  if (!size) return false;
+  file_ = std::move(*found);
+  size_ = *size;
+  return true;
+}
+
+DiskFailure Reserve::grow() {
+  if (!file_) {
+    auto created = disk_.open(kFileName, Disk::OpenMode::kCreate);
+    if (!created) return created.error();
+    file_ = std::move(*created);
+  }
+  constexpr std::uint64_t kBlockBytes = 4096;
+  for (std::uint64_t step = part(); size_ < bytes_;) {
+    const std::uint64_t size = std::min(bytes_, (size_ / step + 1) * step);
+    DiskFailure error = file_->allocate(size);
+    if (error && (!error->disk_full() || step <= kBlockBytes)) return error;
+    if (error) {
+      step /= 2;
+    } else {
+      size_ = size;
+    }
+  }
+  if (auto error = file_->sync()) return error;
+  return disk_.sync_directory();
+}
+
+bool Reserve::fill() {
+  if (whole()) return true;
+  const Lock lock(mutex_);
+  return refill();
+}
+
+bool Reserve::refill() {
+  open();
+  if (size_ < bytes_) {
+    const auto space = disk_.space();
+    // Such a disk takes the space for a write only at the next sync.
+    if (disk_.copies_on_write() && space && space->free < 2 * (bytes_ - size_)) return false;
+    // Any other failure will show where it matters.
+    if (const DiskFailure error = grow(); error && error->no_space()) return false;
+  }
+  whole_.store(true, std::memory_order_release);
+  return true;
+}
+
+bool Reserve::shrink_to(std::uint64_t size) {
+  if (file_->truncate(size)) return false;
+  size_ = size;
+  whole_.store(false, std::memory_order_release);
+  return true;
+}
+
+void Reserve::lend(For purpose, std::uint64_t bytes, const std::function<bool()>& write) {
+  const Lock lock(mutex_);
+  const std::uint64_t kept = static_cast<std::uint64_t>(purpose) * part();
+  if (bytes_ == 0 || !open() || (kept > 0 && size_ < kept + bytes)) return;
+  // The file system needs some space for itself.
+  for (std::uint64_t step = bytes + part() / 8 + 1; size_ > kept; step *= 2) {
+    std::uint64_t size = size_ - std::min(step, size_ - kept);
+    if (disk_.copies_on_write()) size -= size % part();
+    if (!shrink_to(size) || write()) break;
+  }
+  refill();
+}
+
+}  // namespace leveret::queue::store

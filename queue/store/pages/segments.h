@@ -1,0 +1,147 @@
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "protocol/base/mutex.h"
+#include "queue/entry.h"
+#include "queue/paging/page.h"
+#include "queue/store/disk/disk.h"
+#include "queue/store/disk/file_name.h"
+#include "queue/store/records/message_record.h"
+#include "queue/store/records/record_reader.h"
+
+namespace leveret::queue::store {
+
+// A page on its way to the disk.
+struct PageWrite {
+  StoreId queue = 0;
+  PageNumber page = 0;
+  std::shared_ptr<const std::vector<Entry>> run;
+};
+
+// A message as a page on the disk has it.
+struct PageMessage {
+  MessageSeq seq;
+  MessageRef message;
+  std::int64_t published_wall_ms = 0;
+  std::uint32_t delivery_count = 0;
+  bool redelivered = false;
+  bool transient = false;
+
+  // For writing the message to another page, with a `wall_minus_monotonic` of 0.
+  Entry to_entry() &&;
+};
+
+// By segment number: the bytes that live messages need. A shared image counts for each queue.
+using SegmentUse = std::map<std::uint32_t, std::uint64_t>;
+
+// The files that hold pages. A file is written once, and removed when no page needs it
+// and no saved state speaks of it. A large message that is in a file already is not written again:
+// its page refers to that record, and so needs that file too.
+//
+// Home: the worker. Any thread may read a page that has not been released.
+class Segments {
+ public:
+  Segments(Disk& disk, std::function<std::uint64_t()> random,
+           std::uint64_t shared_body_bytes = kSharedBodyBytes)
+      : disk_(disk), random_(std::move(random)), shared_body_bytes_(shared_body_bytes) {}
+
+  // Writes the pages into a new file and makes it durable; one location each, in their order.
+  // `wall_minus_monotonic`: added to the entries' times. After a failure nothing is left behind.
+  DiskResult<std::vector<PageLocation>> write(const std::vector<PageWrite>& pages,
+                                              std::int64_t wall_minus_monotonic);
+  // What of the page is sound, in order. What is not is reported, and the page's file is kept for
+  // good. `queue`: 0 to take any.
+  std::vector<PageMessage> read(StoreId queue, const PageLocation& where,
+                                const std::function<void(const Damage&)>& on_damage);
+  // The same, but empty if there is no descriptor or memory left to open the file with: nothing is
+  // wrong with it. `only`: if not null, other messages are left out.
+  std::optional<std::vector<PageMessage>> try_read(
+      StoreId queue, const PageLocation& where, const std::function<void(const Damage&)>& on_damage,
+      const SeqSet* only = nullptr);
+  // Whether all records of the page pass their checksums. Faster than read(), and reports nothing.
+  // It does not check shared images.
+  bool is_intact(const PageLocation& where);
+  // Whether the page needs a file that is missing, or in which a read has found damage.
+  bool needs_damaged_file(const PageLocation& where);
+  std::optional<FileName> name_of(std::uint32_t segment);
+
+  // Chooses the files to compact, the emptiest first, and vacates exactly those. There are none
+  // unless the files take more than three times their `use` plus `slack_bytes`. Files with numbers
+  // from `first_unknown` on are newer than `use`, and do not count.
+  std::vector<std::uint32_t> choose_sparse(const SegmentUse& use, std::uint32_t first_unknown,
+                                           std::uint64_t slack_bytes);
+  // New pages will not refer to this file. An image that is copied out of it stays shared.
+  void vacate(std::uint32_t segment);
+  bool has_free_space(std::uint64_t bytes);
+
+  // A page is not needed by its queue.
+  void release(const PageLocation& where);
+  // Removes files without needed pages: the last saved state does not speak of them.
+  DiskFailure remove_unneeded();
+  // They are set aside instead, now and when remove_unneeded() is called next.
+  void keep_unneeded();
+
+  // Recovery: a file that was found, and a page in it that the state speaks of.
+  // `format`: that of the state.
+  void adopt(const FileName& name, std::uint32_t format = kFirstFormat);
+  bool adopt_page(const PageLocation& where);
+  std::uint32_t next_number() const { return next_number_; }
+  void set_next_number(std::uint32_t number) { next_number_ = std::max(next_number_, number); }
+
+  std::uint64_t bytes_written() const { return bytes_written_; }
+  std::uint64_t references_written() const { return references_written_; }
+  // Any thread may call the next three functions, which take no lock.
+  std::uint64_t bytes_on_disk() const { return bytes_on_disk_; }
+  // The format version that the present files may need, and the newest one that may be written.
+  std::uint32_t format() const {
+    if (shares_bodies_) return kSharedBodyFormat;
+    return compact_files_ > 0 ? kCompactFormat : kFirstFormat;
+  }
+  std::uint32_t format_limit() const { return std::max(format(), disk_.format_limit()); }
+
+ private:
+  struct Segment {
+    FileName name;
+    std::uint64_t bytes = 0;
+    std::uint32_t format = kFirstFormat;
+    std::uint32_t pages = 0;  // that need it
+    bool damaged = false;
+    bool vacated = false;
+    std::map<std::uint32_t, BodyRecord> copies = {};  // Where its images have gone, by offset.
+  };
+
+  void add(const Segment& segment);
+  // The size from which a body is shared, for a file with these pages.
+  std::uint64_t least_shared_bytes(const std::vector<PageWrite>& pages);
+  void count_page(const PageLocation& where);
+  // Returns a copy of the body that a record at `here` may refer to. If there is none, that record
+  // must have the image, and later ones will refer to it.
+  std::optional<BodyRecord> find_or_place_image(Message& message, ImagePlace here);
+  // `may_wait`: try_read()'s way.
+  std::optional<std::vector<PageMessage>> read(StoreId queue, const PageLocation& where,
+                                               const std::function<void(const Damage&)>& on_damage,
+                                               bool may_wait, const SeqSet* only);
+
+  Disk& disk_;
+  std::function<std::uint64_t()> random_;
+  const std::uint64_t shared_body_bytes_;
+  Mutex mutex_;
+  std::map<std::uint32_t, Segment> segments_ LV_GUARDED_BY(mutex_);
+  std::uint32_t next_number_ = 1;
+  std::uint64_t bytes_written_ = 0;
+  std::uint64_t references_written_ = 0;
+  std::atomic<std::uint64_t> bytes_on_disk_{0};
+  std::atomic<std::uint32_t> compact_files_{0};  // those of kCompactFormat
+  std::atomic<bool> shares_bodies_{false};       // a file has had kSharedBodyFormat
+};
+
+}  // namespace leveret::queue::store

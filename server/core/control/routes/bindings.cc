@@ -1,0 +1,153 @@
+#include "server/core/control/routes/bindings.h"
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <utility>
+
+#include "config/model/refusals.h"
+#include "exchange/content/subscription.h"
+#include "exchange/types/delayed.h"
+#include "server/core/control/definition_events.h"
+#include "server/core/control/loading/non_durable.h"
+#include "server/core/control/loading/rows.h"
+#include "server/core/control/queues/discarded_queues.h"
+#include "server/core/control/routes/exchanges.h"
+#include "server/core/control/routes/rule_format.h"
+#include "server/core/control/routes/rule_warnings.h"
+#include "server/core/queues/publish/message_history.h"
+
+namespace leveret::server {
+namespace {
+
+// What the source's type has against a new binding. REQUIRES: both ends exist.
+ErrorResult refuse_binding(const Vhost& vhost, const exchange::ExchangeSpec& source,
+                           const exchange::Binding& binding) {
+  // An existing binding may have a rule that is ignored, and need not be valid.
+  if (!binding.arguments.empty() && vhost.routes.contains(binding)) return std::nullopt;
+  if (auto error = exchange::RouteBuilder::validate(routing_type(source), binding)) return error;
+  if (auto error = check_conflict(vhost.routes, source, binding)) return error;
+  // validate() has refused an exchange as the destination of this type.
+  if (source.type == exchange::ExchangeType::kLocalRandom &&
+      vhost.queues.at(binding.destination).from_arguments->type != config::QueueType::kClassic) {
+    return config::precondition_error(
+        "Queue type " + type_module(vhost.queues.at(binding.destination).from_arguments->type) +
+        " not valid for this exchange type");
+  }
+  return std::nullopt;
+}
+
+// REQUIRES: both ends exist.
+void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
+             const BindingChange& change, const Reply<ErrorResult>& reply,
+             const std::function<void()>& again) {
+  if (auto error = refuse_binding(vhost, source.spec, change.binding)) {
+    return reply(control.loop, std::move(error));
+  }
+  QueueRecord* leaving = vhost.find_queue(source.leaving_with);
+  if (leaving != nullptr && leaving->deleting)
+    return leaving->after_delete.push_back(control.turn.with_actor(again));
+  const bool is_of_client = change.origin != config::Origin::kConfiguration;
+  if (is_of_client && !control.rule_format.is_raised && is_stored(vhost, change.binding) &&
+      has_unreadable_rule(source.spec, change.binding) && !allow_rule_format(control))
+    return wait_for_rule_format(control, again, reply);
+  Turn& turn = control.turn;
+  const std::size_t changes_before = turn.change_count();
+  if (is_of_client && source.spec.router.conflict == config::Conflict::kLatest) {
+    if (const auto bound = vhost.routes.find(change.binding))
+      remove_bindings(control, vhost, {*bound}, /*may_auto_delete=*/false);
+  }
+  // The answer for a binding that is there does not depend on whether its origin can be stored.
+  if (!add_binding(control, vhost, change.binding, change.origin)) {
+    return turn.wait_for_pending(reply, again);
+  }
+  // The configuration's own warnings name the line of the file.
+  if (is_of_client) log_rule_warnings(vhost.name, source.spec, change.binding);
+  if (!source.spec.history) return turn.wait(changes_before, reply, again);
+  // What comes from now on takes the binding; what came before is replayed before the answer.
+  const auto replay_first = [reply, change, history = source.spec.history,
+                             version = vhost.routes.next_version()](Loop& loop,
+                                                                    const ErrorResult& error) {
+    if (!error) replay(loop, change.vhost, change.binding, *history, version);
+    reply(loop, error);
+  };
+  turn.wait(changes_before, replay_first, again);
+}
+
+}  // namespace
+
+void change_binding(Control& control, const BindingChange& change,
+                    const Reply<ErrorResult>& reply) {
+  const exchange::Binding& binding = change.binding;
+  const std::size_t changes_before = control.turn.change_count();
+  const auto again = [&control, change, reply] { change_binding(control, change, reply); };
+  // An end that is missing may be so only since a moment ago, so an unbind waits for that, too.
+  const auto missing = [&](const protocol::AmqpError& error) {
+    change.add ? reply(control.loop, error) : control.turn.wait(changes_before, reply, again);
+  };
+  Vhost* vhost = control.vhosts.find(change.vhost);
+  const ExchangeRecord* source = vhost == nullptr ? nullptr : vhost->find_exchange(binding.source);
+  if (source == nullptr) return missing(config::no_exchange_error(binding.source, change.vhost));
+  if (change.refusal_if_topic && has_topics(source->spec.type)) {
+    return reply(control.loop, change.refusal_if_topic);
+  }
+  if (!binding.to_exchange) {
+    QueueRecord* queue = vhost->find_queue(binding.destination);
+    if (queue != nullptr && queue->from_arguments->holds_discards)
+      return reply(control.loop, discarded_queue_error(change.vhost));
+    if (queue == nullptr || !is_routable(binding.destination, *queue)) {
+      return missing(config::no_queue_error(binding.destination, change.vhost));
+    }
+    if (queue->deleting) return queue->after_delete.push_back(control.turn.with_actor(again));
+    // Taking away a binding that is not there is no access.
+    if (queue->exclusive && queue->owner != change.connection &&
+        (change.add || vhost->routes.contains(binding))) {
+      return reply(control.loop, config::locked_error(binding.destination, change.vhost));
+    }
+  } else if (!vhost->exchanges.contains(binding.destination)) {
+    return missing(config::no_exchange_error(binding.destination, change.vhost));
+  }
+  if (change.add) return bind_to(control, *vhost, *source, change, reply, again);
+  if (const std::optional<exchange::Binding> bound = vhost->routes.find(binding)) {
+    remove_bindings(control, *vhost, {*bound}, /*may_auto_delete=*/true);
+  }
+  control.turn.wait(changes_before, reply, again);
+}
+
+bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& binding,
+                 config::Origin origin) {
+  const bool is_new = vhost.routes.bind(binding);
+  // What the file has made is the client's, too, from now on, and stays when the file changes.
+  const bool adopted = origin == config::Origin::kClient && vhost.file_bindings.erase(binding) > 0;
+  if (is_new && origin == config::Origin::kConfiguration) vhost.file_bindings.insert(binding);
+  if ((is_new || adopted) && is_stored(vhost, binding))
+    control.turn.record(put_change(vhost, binding));
+  if (!is_new) return false;
+  if (!binding.arguments.empty() && !control.rule_format.is_raised && is_stored(vhost, binding)) {
+    const exchange::ExchangeSpec& source = vhost.exchanges.at(binding.source).spec;
+    if (applies_extra_rule(routing_type(source), binding) || has_unreadable_rule(source, binding))
+      request_rule_format(control);
+  }
+  note_exchange_used(control, vhost, binding.source);
+  emit_binding_event(control.turn, LifecycleEvent::Kind::kBindingCreated, vhost, binding);
+  control.turn.record_undo(vhost, [&control, binding](Vhost& same) {
+    same.routes.unbind(binding);
+    control.turn.changed(same);
+  });
+  control.turn.changed(vhost);
+  return true;
+}
+
+void remove_bindings(Control& control, Vhost& vhost, const std::vector<exchange::Binding>& bindings,
+                     bool may_auto_delete) {
+  if (bindings.empty()) return;
+  for (const exchange::Binding& binding : bindings) vhost.routes.unbind(binding);
+  Removal removal;
+  note_lost(control, vhost, bindings, &removal);
+  if (may_auto_delete) take_unbound(control, vhost, &removal);
+  control.turn.record_undo(vhost,
+                           [&control, removal](Vhost& same) { restore(control, same, removal); });
+  control.turn.changed(vhost);
+}
+
+}  // namespace leveret::server

@@ -1,0 +1,76 @@
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "exchange/router.h"
+#include "exchange/types/slip_headers.h"
+#include "queue/message/message.h"
+#include "server/core/queues/publish/loop_routes.h"
+#include "server/core/queues/publish/message_history.h"
+
+// Every message enters routing through route_message().
+namespace leveret::server {
+
+enum class MessageSource : std::uint8_t {
+  kClient,
+  kClientAgain,  // a client's message that was routed and counted before
+  kDeadLetter,
+  kDelayEnded,     // a message that an x-delayed-message exchange has kept
+  kHistoryReplay,  // a message that an x-recent-history exchange gives to a new binding
+  kBroker,         // a message that the broker has made. It is not delayed and controls no router.
+};
+
+// Returns a copy of the message with the changed slip.
+queue::MessageRef with_changed_slip(const queue::Message& message, exchange::SlipChange change);
+
+// What routing has found out about a message, apart from its queues.
+struct Routed {
+  // Replaces *message by a copy if its routing slip must change. To be called before remember().
+  void update_slip(queue::MessageRef* message) const {
+    if (slip_change != exchange::SlipChange::kNone) [[unlikely]]
+      *message = with_changed_slip(**message, slip_change);
+  }
+  // Stores the message in the x-recent-history exchanges that it has passed. To be called once it
+  // is certain that the message is published.
+  void remember(const queue::MessageRef& message) const {
+    if (!histories.empty()) server::remember(histories, message, routes_version);
+  }
+  // For a route from a cache, which has none of these special cases.
+  void reset() {
+    slip_change = exchange::SlipChange::kNone;
+    histories.clear();
+    rule_work = 0;
+    body_problem = exchange::BodyProblem::kNone;
+    too_costly = delayed = to_control_queue = filtered = duplicate = false;
+  }
+
+  exchange::SlipChange slip_change = exchange::SlipChange::kNone;
+  Histories histories;
+  std::uint64_t routes_version = 0;
+  std::uint64_t rule_work = 0;  // that content rules have spent
+  // The rules have exceeded the work limit. There are no queues, but the message is not unroutable.
+  bool too_costly = false;
+  // For these four, see exchange::RouteOutcome.
+  bool cacheable = false;
+  bool delayed = false;
+  bool to_control_queue = false;
+  exchange::BodyProblem body_problem = exchange::BodyProblem::kNone;
+  bool filtered = false;   // see is_filtered()
+  bool duplicate = false;  // a deduplicating exchange has left the message out
+  // Null unless the message has met a deduplicating exchange. The publishing code passes
+  // them on. If they are dropped instead, the exchange does not remember the message.
+  std::shared_ptr<exchange::DeduplicationClaims> claims;
+};
+
+// What exchanges and rules see of a message, without CC keys. It points into both arguments.
+exchange::RouteRequest route_request_of(const queue::Message& message, std::string_view exchange);
+
+// Replaces *queues with the destinations of the message, by the rules for its source. Permissions
+// are the caller's concern. A rule that exceeds the full work limit is logged. Unless the request
+// is a probe, the events of the route are counted. Not for the control loop.
+Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
+                     exchange::RouteRequest request, std::vector<QueueId>* queues);
+
+}  // namespace leveret::server

@@ -1,0 +1,65 @@
+#include "server/management/api/node/reload.h"
+
+#include <array>
+#include <stdexcept>
+
+#include "server/management/api/endpoints.h"
+
+namespace leveret::server {
+namespace {
+
+ReloadRequest read_reload_request(const HttpRequest& request) {
+  // A misspelt or misplaced dry_run must not apply the file.
+  if (!request.query.empty()) throw std::invalid_argument("send the options in a JSON body");
+  const JsonFields body = JsonFields::parse(request.body);
+  for (const auto& entry : body.all()) {
+    if (!has_word(std::array{"dry_run", "allow_loss", "text", "name"}, entry.name))
+      throw std::invalid_argument("unknown key '" + std::string(entry.name) +
+                                  "'; expected dry_run, allow_loss, text or name");
+  }
+  ReloadRequest wanted;
+  if (!body.flag("dry_run")) wanted.mode = ReloadRequest::Mode::kApply;
+  wanted.allows_loss = body.flag("allow_loss");
+  if (body.has("text")) wanted.text = body.text("text");
+  wanted.text_name = body.text_or("name");
+  if (wanted.text && !body.flag("dry_run")) throw std::invalid_argument("text needs dry_run");
+  return wanted;
+}
+
+}  // namespace
+
+void write_reload_report(JsonWriter& out, const ReloadReport& report) {
+  out.field("node", report.node)
+      .field("file", report.file)
+      .field("result", report.result)
+      .field("lost", report.lost);
+  out.objects("plan", report.items, [&](const ReloadReport::Item& item) {
+    out.field("action", item.action).field("text", item.text);
+  });
+}
+
+HttpResponse answer_reload(Reloads& reloads, const HttpRequest& request, bool is_local) {
+  ReloadRequest wanted;
+  try {
+    wanted = read_reload_request(request);
+  } catch (const std::invalid_argument& error) {
+    return error_response({400, "bad_request", error.what()});
+  }
+  if (wanted.text && !is_local) {
+    return error_response(
+        {403, "forbidden",
+         "A configuration can refer to the broker's files and variables, so another file can be "
+         "previewed only on the broker's host, without --url."});
+  }
+  wanted.is_local = is_local;
+  const std::vector<ReloadReport> reports = reloads.reload(wanted);
+  const bool has_failed = std::ranges::any_of(reports, [](const ReloadReport& it) {
+    return it.is_refused() || it.result == "unreachable";
+  });
+  return HttpResponse(has_failed ? 409 : 200, json_object([&](JsonWriter& out) {
+                        out.objects("nodes", reports,
+                                    [&](const auto& it) { write_reload_report(out, it); });
+                      }));
+}
+
+}  // namespace leveret::server
