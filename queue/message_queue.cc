@@ -154,17 +154,11 @@ void MessageQueue::remove_consumer(ConsumerId id, MonotonicMs now, Effects* effe
 }
 
 void MessageQueue::pause_consumer(ConsumerId id) {
-  if (QueueConsumer* consumer = parts_.consumers.find(id)) {
-    consumer->paused = true;
-    parts_.consumers.update(*consumer);
-  }
+  parts_.consumers.change(id, [&](QueueConsumer& it) { it.paused = true; });
 }
 
 void MessageQueue::resume_consumer(ConsumerId id) {
-  if (QueueConsumer* consumer = parts_.consumers.find(id)) {
-    consumer->paused = false;
-    parts_.consumers.update(*consumer);
-  }
+  parts_.consumers.change(id, [&](QueueConsumer& it) { it.paused = false; });
 }
 
 std::uint64_t MessageQueue::unacked_bytes(ConsumerId id) const {
@@ -173,17 +167,11 @@ std::uint64_t MessageQueue::unacked_bytes(ConsumerId id) const {
 }
 
 void MessageQueue::set_prefetch(ConsumerId id, std::uint16_t count) {
-  if (QueueConsumer* consumer = parts_.consumers.find(id)) {
-    consumer->prefetch = count;
-    parts_.consumers.update(*consumer);
-  }
+  parts_.consumers.change(id, [&](QueueConsumer& it) { it.prefetch = count; });
 }
 
 void MessageQueue::grant_credit(ConsumerId id, std::uint64_t total) {
-  if (QueueConsumer* consumer = parts_.consumers.find(id)) {
-    consumer->credit.grant(total);
-    parts_.consumers.update(*consumer);
-  }
+  parts_.consumers.change(id, [&](QueueConsumer& it) { it.credit.grant(total); });
 }
 
 Supply MessageQueue::supply_of(ConsumerId id) const {

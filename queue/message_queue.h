@@ -256,9 +256,9 @@ class MessageQueue {
   // True: the entry waits for such a time, and the queue has a selection from now on.
   bool resume_chosen_wait(const Entry& entry, MonotonicMs now);
   void apply_selection_settings(bool groups_changed, bool had_retries, MonotonicMs now);
-  // Stands in for consumers_.next() in publish().
+  // Stands in for ConsumerSet::next() in publish().
   QueueConsumer* offer(const Entry& entry, bool unwritten, Effects* effects);
-  // Sets held_back_ for a message that is about to join the ready list.
+  // Sets `held_back` for a message that is about to join the ready list.
   void hold_back_for_scans(MonotonicMs now);
   void end_hold(MonotonicMs now, Effects* effects);
   bool pump_selected(MonotonicMs now, std::size_t budget, Effects* effects);
@@ -273,7 +273,7 @@ class MessageQueue {
   HeldDeaths held_{parts_, departures_};
   LengthLimits limits_{parts_, departures_, held_};
   QueueStorage storage_{parts_};
-  MonotonicMs held_back_until_ = 0;  // With a selection, held_back_ ends by then.
+  MonotonicMs held_back_until_ = 0;  // With a selection, `held_back` ends by then.
   bool on_hold_ = false;             // see hold_deliveries()
   MonotonicMs expires_next_at_ = 0;  // nothing is looked at before that for its sake
 };

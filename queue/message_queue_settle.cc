@@ -153,8 +153,7 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
     parts_.paged.due().review_deadlines();
     parts_.ready.for_each([this](Entry& entry) {
       entry.expires_at = expiry(parts_.settings, *entry.message, entry.published_at);
-      if (entry.expires_at == kNever) return;
-      parts_.deadlines.add({entry.expires_at, entry.seq, entry.message->priority()});
+      parts_.deadlines.add_entry(entry);
     });
     for (auto& [seq, unacked] : parts_.unacked) {
       unacked.entry.expires_at =

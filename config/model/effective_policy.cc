@@ -1,7 +1,6 @@
 #include "config/model/effective_policy.h"
 
 #include <algorithm>
-#include <functional>
 #include <initializer_list>
 #include <map>
 #include <utility>

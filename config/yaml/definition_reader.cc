@@ -14,10 +14,83 @@
 #include "config/model/router_binding.h"
 #include "config/model/setting_table.h"
 #include "config/yaml/config_check.h"
-#include "config/yaml/yaml_keys.h"
+#include "config/yaml/yaml_rows.h"
 #include "config/yaml/yaml_users.h"
 
 namespace leveret::config {
+namespace yaml_keys {
+
+constexpr YamlKey kVhostKeys[] = {
+    {"name", kText},
+    key<&VhostDefinition::description, &YamlValue::text>("description"),
+    key<&VhostDefinition::tags, &YamlValue::names>("tags", kText | kList),
+    {"limits", 0, &kVhostLimits},
+    {"default_queue_type", 0, nullptr, kQueueTypes},
+    flag<&VhostDefinition::protected_from_deletion>("protected_from_deletion"),
+    flag<&VhostDefinition::tracing>("tracing"),
+};
+constinit const YamlMapping kVhost{"vhosts", kVhostKeys};
+
+constexpr YamlKey kPermissionKeys[] = {
+    {"user", kText | kRequired},
+    {"vhost", kText},
+    key<&PermissionDefinition::configure, &YamlValue::pattern>("configure", kText | kRequired),
+    key<&PermissionDefinition::write, &YamlValue::pattern>("write", kText | kRequired),
+    key<&PermissionDefinition::read, &YamlValue::pattern>("read", kText | kRequired),
+};
+constinit const YamlMapping kPermission{"permissions", kPermissionKeys};
+
+constexpr YamlKey kTopicPermissionKeys[] = {
+    {"user", kText | kRequired},
+    {"vhost", kText},
+    key<&TopicPermissionDefinition::exchange, &YamlValue::name>("exchange", kText | kRequired),
+    key<&TopicPermissionDefinition::write, &YamlValue::pattern>("write", kText | kRequired),
+    key<&TopicPermissionDefinition::read, &YamlValue::pattern>("read", kText | kRequired),
+};
+constinit const YamlMapping kTopicPermission{"topic_permissions", kTopicPermissionKeys};
+
+constexpr YamlKey kPolicyKeys[] = {
+    {"name", kText},
+    {"vhost", kText},
+    key<&PolicyDefinition::pattern, &YamlValue::pattern>("pattern", kText | kRequired),
+    choice<&PolicyDefinition::apply_to>("apply-to", kApplyToNames),
+    count<&PolicyDefinition::priority>("priority", INT32_MIN, INT32_MAX),
+    flag<&PolicyDefinition::merge>("merge"),
+    {"definition", kPolicyDefinition | kRequired},
+};
+constinit const YamlMapping kPolicy{"policies and operator_policies", kPolicyKeys};
+
+constexpr YamlKey kExchangeKeys[] = {
+    {"name", kText},
+    {"vhost", kText},
+    {"type", 0, nullptr, kExchangeTypes},
+    flag<&ExchangeDefinition::durable>("durable"),
+    flag<&ExchangeDefinition::auto_delete>("auto_delete"),
+    flag<&ExchangeDefinition::internal>("internal"),
+    key<&ExchangeDefinition::arguments, &YamlValue::table>("arguments", kExchangeArguments),
+};
+constinit const YamlMapping kExchange{"exchanges", kExchangeKeys};
+
+constexpr YamlKey kQueueKeys[] = {
+    {"name", kText},
+    {"vhost", kText},
+    flag<&QueueDefinition::durable>("durable"),
+    flag<&QueueDefinition::auto_delete>("auto_delete"),
+    key<&QueueDefinition::arguments, &YamlValue::table>("arguments", kQueueArguments),
+};
+constinit const YamlMapping kQueue{"queues", kQueueKeys};
+
+constexpr YamlKey kBindingKeys[] = {
+    key<&BindingDefinition::source, &YamlValue::name>("source", kText | kRequired),
+    {"vhost", kText},
+    key<&BindingDefinition::destination, &YamlValue::name>("destination", kText | kRequired),
+    {"destination_type", 0, nullptr, kDestinationTypes},
+    key<&BindingDefinition::routing_key, &YamlValue::short_text>("routing_key"),
+    key<&BindingDefinition::arguments, &YamlValue::table>("arguments", kAnyMapping),
+};
+constinit const YamlMapping kBinding{"bindings", kBindingKeys};
+
+}  // namespace yaml_keys
 
 namespace {
 
@@ -141,15 +214,10 @@ VhostDefinition DefinitionReader::read_vhost(const YamlValue& item) {
   const YamlFields fields(item, yaml_keys::kVhost);
   VhostDefinition vhost;
   vhost.name = fields.require("name").name();
-  if (const auto description = fields.find("description")) {
-    vhost.description = description->text();
-  }
-  if (const auto tags = fields.find("tags")) vhost.tags = tags->names();
+  fields.read_into(&vhost);
   if (const auto value = fields.find("default_queue_type")) {
     vhost.default_queue_type = kQueueTypes[value->choice(kQueueTypes)];
   }
-  vhost.protected_from_deletion = fields.boolean_or("protected_from_deletion", false);
-  vhost.tracing = fields.boolean_or("tracing", false);
   if (const auto value = fields.find("limits")) vhost.limits = read_vhost_limits(*value);
   return vhost;
 }
@@ -165,9 +233,7 @@ PermissionDefinition DefinitionReader::read_permission(const YamlValue& item) co
   PermissionDefinition permission;
   permission.user = user_of(fields);
   permission.vhost = vhost_of(fields);
-  permission.configure = fields.require("configure").pattern();
-  permission.write = fields.require("write").pattern();
-  permission.read = fields.require("read").pattern();
+  fields.read_into(&permission);
   return permission;
 }
 
@@ -176,9 +242,7 @@ TopicPermissionDefinition DefinitionReader::read_topic_permission(const YamlValu
   TopicPermissionDefinition permission;
   permission.user = user_of(fields);
   permission.vhost = vhost_of(fields);
-  permission.exchange = fields.require("exchange").name();
-  permission.write = fields.require("write").pattern();
-  permission.read = fields.require("read").pattern();
+  fields.read_into(&permission);
   return permission;
 }
 
@@ -187,12 +251,7 @@ PolicyDefinition DefinitionReader::read_policy(const YamlValue& item, bool of_op
   PolicyDefinition policy;
   policy.name = fields.require("name").name();
   policy.vhost = vhost_of(fields);
-  policy.pattern = fields.require("pattern").pattern();
-  if (const auto value = fields.find("apply-to"))
-    policy.apply_to = static_cast<ApplyTo>(value->choice(kApplyToNames));
-  policy.priority =
-      static_cast<std::int32_t>(fields.integer_or("priority", 0, -kLimitMax - 1, kLimitMax));
-  policy.merge = fields.boolean_or("merge", policy.merge);
+  fields.read_into(&policy);
   const YamlValue definition = fields.require("definition");
   for (const auto& [name, value] : definition.entries()) {
     const std::string entry = value.table_entry(name);
@@ -220,10 +279,7 @@ ExchangeDefinition DefinitionReader::read_exchange(const YamlValue& item) const 
   if (const auto type = fields.find("type")) {
     exchange.type = kExchangeTypes[type->choice(kExchangeTypes)];
   }
-  exchange.durable = fields.boolean_or("durable", exchange.durable);
-  exchange.auto_delete = fields.boolean_or("auto_delete", exchange.auto_delete);
-  exchange.internal = fields.boolean_or("internal", exchange.internal);
-  exchange.arguments = fields.table_or_empty("arguments");
+  fields.read_into(&exchange);
   std::optional<std::string> alternate;
   if (const auto error = parse_exchange_arguments(
           {exchange.vhost, exchange.name}, protocol::FieldTable(exchange.arguments), &alternate)) {
@@ -250,9 +306,7 @@ QueueDefinition DefinitionReader::read_queue(const YamlValue& item) const {
   QueueDefinition queue;
   queue.name = new_name(fields, "queue");
   queue.vhost = vhost_of(fields);
-  queue.durable = fields.boolean_or("durable", queue.durable);
-  queue.auto_delete = fields.boolean_or("auto_delete", queue.auto_delete);
-  queue.arguments = fields.table_or_empty("arguments");
+  fields.read_into(&queue);
   while (true) {
     const std::string arguments = with_default_type(
         queue.arguments, find_vhost(queue.vhost)->default_queue_type, queue.durable,
@@ -308,15 +362,12 @@ ParameterDefinition DefinitionReader::read_link_parameter(const YamlValue& item,
 BindingDefinition DefinitionReader::read_binding(const YamlValue& item) const {
   const YamlFields fields(item, yaml_keys::kBinding);
   BindingDefinition binding;
-  binding.source = fields.require("source").name();
+  fields.read_into(&binding);
   binding.vhost = vhost_of(fields);
-  binding.destination = fields.require("destination").name();
   if (const auto kind = fields.find("destination_type")) {
     constexpr std::array kKinds = {DestinationKind::kQueue, DestinationKind::kExchange};
     binding.destination_kind = kKinds[kind->choice(yaml_keys::kDestinationTypes)];
   }
-  if (const auto key = fields.find("routing_key")) binding.routing_key = key->short_text();
-  binding.arguments = fields.table_or_empty("arguments");
   check_binding(fields, binding);
   return binding;
 }

@@ -44,17 +44,6 @@ inline constexpr YamlKey kVhostLimitsKeys[] = {
 };
 inline constexpr YamlMapping kVhostLimits{"vhosts", kVhostLimitsKeys};
 
-inline constexpr YamlKey kVhostKeys[] = {
-    {"name", kText},
-    {"description", kText},
-    {"tags", kText | kList},
-    {"limits", 0, &kVhostLimits},
-    {"default_queue_type", 0, nullptr, kQueueTypes},
-    {"protected_from_deletion", kBoolean},
-    {"tracing", kBoolean},
-};
-inline constexpr YamlMapping kVhost{"vhosts", kVhostKeys};
-
 inline constexpr YamlKey kUserLimitsKeys[] = {
     {"max_connections", kNumber},
     {"max_channels", kNumber},
@@ -70,51 +59,6 @@ inline constexpr YamlKey kUserKeys[] = {
 };
 inline constexpr YamlMapping kUser{"users", kUserKeys};
 
-inline constexpr YamlKey kPermissionKeys[] = {
-    {"user", kText | kRequired},      {"vhost", kText},
-    {"configure", kText | kRequired}, {"write", kText | kRequired},
-    {"read", kText | kRequired},
-};
-inline constexpr YamlMapping kPermission{"permissions", kPermissionKeys};
-
-inline constexpr YamlKey kTopicPermissionKeys[] = {
-    {"user", kText | kRequired},     {"vhost", kText},
-    {"exchange", kText | kRequired}, {"write", kText | kRequired},
-    {"read", kText | kRequired},
-};
-inline constexpr YamlMapping kTopicPermission{"topic_permissions", kTopicPermissionKeys};
-
-inline constexpr YamlKey kPolicyKeys[] = {
-    {"name", kText},
-    {"vhost", kText},
-    {"pattern", kText | kRequired},
-    {"apply-to", 0, nullptr, kApplyToNames},
-    {"priority", kNumber},
-    {"merge", kBoolean},
-    {"definition", kPolicyDefinition | kRequired},
-};
-inline constexpr YamlMapping kPolicy{"policies and operator_policies", kPolicyKeys};
-
-inline constexpr YamlKey kExchangeKeys[] = {
-    {"name", kText},
-    {"vhost", kText},
-    {"type", 0, nullptr, kExchangeTypes},
-    {"durable", kBoolean},
-    {"auto_delete", kBoolean},
-    {"internal", kBoolean},
-    {"arguments", kExchangeArguments},
-};
-inline constexpr YamlMapping kExchange{"exchanges", kExchangeKeys};
-
-inline constexpr YamlKey kQueueKeys[] = {
-    {"name", kText},
-    {"vhost", kText},
-    {"durable", kBoolean},
-    {"auto_delete", kBoolean},
-    {"arguments", kQueueArguments},
-};
-inline constexpr YamlMapping kQueue{"queues", kQueueKeys};
-
 inline constexpr YamlKey kLinkKeys[] = {
     {"name", kText},
     {"vhost", kText},
@@ -123,17 +67,9 @@ inline constexpr YamlKey kLinkKeys[] = {
 };
 inline constexpr YamlMapping kLink{"shovels", kLinkKeys};
 
-inline constexpr YamlKey kBindingKeys[] = {
-    {"source", kText | kRequired},
-    {"vhost", kText},
-    {"destination", kText | kRequired},
-    {"destination_type", 0, nullptr, kDestinationTypes},
-    {"routing_key", kText},
-    {"arguments", kAnyMapping},
-};
-inline constexpr YamlMapping kBinding{"bindings", kBindingKeys};
-
-// The settings of the process. Their rows are beside their readers; see yaml_settings.h.
+// These rows are beside their readers; see yaml_settings.h and definition_reader.h.
+extern const YamlMapping kVhost, kPermission, kTopicPermission, kPolicy, kExchange, kQueue,
+    kBinding;
 extern const YamlMapping kLimits, kTls, kHttpAuth, kAuth, kAmqp10, kMqtt, kStomp, kWebSocket,
     kReplication, kCluster, kTop;
 

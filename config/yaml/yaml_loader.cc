@@ -147,33 +147,10 @@ void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
 }
 
 void note_cluster(const YamlFields& top, Configuration* result) {
-  for (const char* key : {"vhosts",
-                          "users",
-                          "permissions",
-                          "topic_permissions",
-                          "policies",
-                          "operator_policies",
-                          "exchanges",
-                          "queues",
-                          "bindings",
-                          "shovels",
-                          "auth",
-                          "limits",
-                          "compatibility",
-                          "loopback_users",
-                          "default_queue_type",
-                          "add_timestamp",
-                          "add_routing_node",
-                          "amqp10",
-                          "mqtt",
-                          "stomp",
-                          "websocket",
-                          "event_exchange",
-                          "discarded",
-                          "shutdown",
-                          "federation_upstreams",
-                          "federation_upstream_sets"}) {
-    if (const auto section = top.find(key)) result->digests[key] = digest_of(section->node());
+  for (const YamlKey& key : yaml_keys::kTop.keys) {
+    const auto section = top.find(key.name);
+    if (section && (key.forms & YamlKey::kPerNode) == 0)
+      result->digests[std::string(key.name)] = digest_of(section->node());
   }
   if (const std::string& name = result->settings.cluster->preferred; !name.empty())
     result->digests["cluster.prefer"] = digest_of(YamlNode(), name);

@@ -97,6 +97,7 @@ struct YamlKey {
     kList = 128,       // of values in the other forms
     kNamedList = 256,  // a list whose items need a name, or a mapping by name
     kRequired = 512,
+    kPerNode = 1024,  // a top-level key whose value may differ between the nodes of a cluster
   };
 
   std::string_view name = {};

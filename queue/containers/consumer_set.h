@@ -92,6 +92,14 @@ class ConsumerSet {
   void remove(ConsumerId id);
   // Credit may have come or gone.
   void update(QueueConsumer& consumer);
+  // Calls apply(QueueConsumer&) and update(), unless the consumer is unknown.
+  template <typename Apply>
+  void change(ConsumerId id, const Apply& apply) {
+    if (QueueConsumer* consumer = find(id)) {
+      apply(*consumer);
+      update(*consumer);
+    }
+  }
   // While the queue is paused, no consumer is next, whatever its credit.
   void set_queue_paused(bool paused);
   // The next in turn, moved to the end of its ring; null if nobody has credit.

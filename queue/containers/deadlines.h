@@ -7,6 +7,7 @@
 
 #include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
+#include "queue/entry.h"
 #include "queue/memory/counted_allocator.h"
 
 namespace leveret::queue {
@@ -24,6 +25,9 @@ class Deadlines {
   };
 
   void add(const Item& item);
+  void add_entry(const Entry& entry) {
+    if (entry.expires_at != kNever) add({entry.expires_at, entry.seq, entry.message->priority()});
+  }
   std::optional<MonotonicMs> next() const;
   // The soonest item if it comes before one of that deadline and seq.
   std::optional<Item> take_before(MonotonicMs at, MessageSeq seq);

@@ -52,11 +52,10 @@ class UnackedMessages {
     const std::size_t room = by_seq_.bucket_count();
     if (room > kKeptBuckets && by_seq_.size() < room / 16) by_seq_.rehash(by_seq_.size() * 4);
     body_bytes_ -= unacked.entry.message->body_size();
-    if (QueueConsumer* consumer = consumers_.find(unacked.consumer)) {
-      --consumer->unacked;
-      consumer->unacked_bytes -= memory_of(*unacked.entry.message);
-      consumers_.update(*consumer);
-    }
+    consumers_.change(unacked.consumer, [&](QueueConsumer& it) {
+      --it.unacked;
+      it.unacked_bytes -= memory_of(*unacked.entry.message);
+    });
     return unacked;
   }
 

@@ -22,7 +22,7 @@ constexpr MonotonicMs kReadGapMs = 2;
 void PageExpiry::add_deadline(const Entry& entry) {
   if (entry.expires_at == kNever) return;
   prune_deadlines();
-  deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
+  deadlines_.add_entry(entry);
 }
 
 void PageExpiry::prune_deadlines() {
@@ -30,12 +30,9 @@ void PageExpiry::prune_deadlines() {
     return;
   deadlines_.clear();
   for (const auto& [seq, soon] : soon_) {
-    deadlines_.add({soon.expires_at, soon.seq, soon.message->priority()});
+    deadlines_.add_entry(soon);
   }
-  ready_.for_each([this](Entry& ready) {
-    if (ready.expires_at == kNever) return;
-    deadlines_.add({ready.expires_at, ready.seq, ready.message->priority()});
-  });
+  ready_.for_each([this](Entry& ready) { deadlines_.add_entry(ready); });
 }
 
 MonotonicMs PageExpiry::page_deadline(const Page& page) const {
@@ -129,7 +126,7 @@ void PageExpiry::keep_soon(Page& page, std::vector<Entry> entries, MonotonicMs n
     if (entry.expires_at <= now) ++due;
     bytes += entry.message->footprint();
     const std::uint64_t seq = entry.seq.value;
-    deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
+    deadlines_.add_entry(entry);
     soon_.try_emplace(seq, std::move(entry));
   }
   // Where reading brings little, there is time for others in between.

@@ -56,8 +56,7 @@ class PageExpiry {
   // For a message of a page that has become resident.
   void note_loaded(const Entry& entry) {
     if (!soon_.empty()) take_soon(entry.seq.value);
-    if (entry.expires_at != kNever)
-      deadlines_.add({entry.expires_at, entry.seq, entry.message->priority()});
+    deadlines_.add_entry(entry);
   }
   // Of a page that is not resident, keeps messages that are due or next to be so in memory.
   // `entries`: all of the page that are alive.

@@ -57,9 +57,9 @@ void Clients::settle(Settlement kind, const std::vector<std::uint64_t>& seqs) {
   for (const std::uint64_t seq : seqs) {
     given.emplace_back(seq);
     std::erase(held_, seq);
-    const bool returns = kind == Settlement::kRequeue || kind == Settlement::kUndeliver;
+    const bool returns = kind == Settlement::kChannelClosed || kind == Settlement::kNeverSent;
     life_.ledger().at_seq(name_, seq).live = returns ? Copy::Live::kReady : Copy::Live::kGone;
-    if (kind == Settlement::kRequeue)
+    if (kind == Settlement::kChannelClosed)
       life_.ledger().returned(life_.ledger().at_seq(name_, seq),
                               host_.settings().retry_min_ms.value_or(0));
   }

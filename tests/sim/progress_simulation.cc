@@ -159,7 +159,7 @@ class Pressure {
   void disturb() {
     const std::uint64_t kind = below(random_, 5);
     steps_ += std::array{" requeue", " reject", " restart", " fill", " expire"}.at(kind);
-    if (kind == 0) wave(Answer::kRequeue, 0);
+    if (kind == 0) wave(Answer::kChannelClosed, 0);
     if (kind == 1) wave(Answer::kReject, 0);
     if (kind == 2) boot();
     if (kind == 3) disk_.set_capacity(disk_.bytes_used());

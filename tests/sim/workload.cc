@@ -149,7 +149,7 @@ void Workload::publish(std::size_t loop) {
 void Workload::settle_some(Clients& clients) {
   if (clients.held().empty()) return;
   // Their consumer is gone.
-  if (chance(4)) return clients.settle(Settlement::kRequeue, clients.held());
+  if (chance(4)) return clients.settle(Settlement::kChannelClosed, clients.held());
   std::vector<std::uint64_t> seqs;
   const std::uint64_t wanted = 1 + below(4);
   for (std::uint64_t seq : clients.held()) {
@@ -161,7 +161,7 @@ void Workload::settle_some(Clients& clients) {
       return clients.settle(Settlement::kReject, seqs);
     case 1:
     case 2:
-      return clients.settle(Settlement::kRequeue, seqs);
+      return clients.settle(Settlement::kChannelClosed, seqs);
     default:
       return clients.settle(Settlement::kAck, seqs);
   }
@@ -183,7 +183,7 @@ void Workload::undeliver(std::size_t loop) {
   Clients* clients = life_.clients(last.queue);
   if (clients == nullptr || clients->host().id().loop != loop) return;
   output.pop_back();
-  clients->settle(Settlement::kUndeliver, {last.seq});
+  clients->settle(Settlement::kNeverSent, {last.seq});
 }
 
 void Workload::replace_queue(std::size_t loop) {

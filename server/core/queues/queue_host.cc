@@ -297,10 +297,11 @@ std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
   return taken;
 }
 
-void QueueHost::settle(SettleKind kind, std::span<const MessageSeq> seqs) {
+void QueueHost::settle(SettleKind kind, std::span<const MessageSeq> seqs,
+                       const queue::Amendment* amendment) {
   loop_.assert_home();
-  if (stream_) return dispatcher_->settle(kind, seqs);
-  queue_dispatcher().settle(kind, seqs);
+  if (stream_) return dispatcher_->settle(kind, seqs, amendment);
+  queue_dispatcher().settle(kind, seqs, amendment);
 }
 
 void QueueHost::unmark_rest() {

@@ -126,11 +126,8 @@ class QueueHost final : public queue::store::StoredQueue {
     if (!gets_.empty()) gets_.serve();
     return dispatcher_->pump(budget);
   }
-  void settle(SettleKind kind, std::span<const MessageSeq> seqs);
-  void settle_amended(SettleKind kind, std::span<const MessageSeq> seqs,
-                      const queue::Amendment& amendment) {
-    dispatcher_->settle_amended(kind, seqs, amendment);
-  }
+  void settle(SettleKind kind, std::span<const MessageSeq> seqs,
+              const queue::Amendment* amendment = nullptr);
 
   // Other ways to take messages.
 

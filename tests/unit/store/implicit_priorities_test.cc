@@ -72,7 +72,7 @@ RC_GTEST_PROP(ImplicitPriorities, TurningThemOnAndOffKeepsEveryMessageAndItsOrde
         published[std::to_string(priority)].push_back(std::to_string(priority) + ":" +
                                                       std::to_string(number));
       }
-      if (*rc::gen::arbitrary<bool>()) queue.storage().page_out();
+      if (*rc::gen::arbitrary<bool>()) queue.page_out();
       if (*rc::gen::arbitrary<bool>()) take(*rc::gen::inRange<std::size_t>(0, 30));
       Effects effects;
       queue.core().apply_settings(quorum_settings(*rc::gen::arbitrary<bool>()), 0, &effects);
@@ -93,7 +93,7 @@ TEST(ImplicitPriorities, ABacklogInPagesKeepsItsLevelsUntilItIsGone) {
       StoreRig rig(disk);
       StoreRig::Queue& queue = rig.queue(1, quorum_settings(before));
       for (int number = 0; number < 60; ++number) publish_with_priority(queue, -1, number);
-      queue.storage().page_out();
+      queue.page_out();
       rig.settle_down();
       rig.save_state();
     }

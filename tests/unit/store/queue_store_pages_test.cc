@@ -22,7 +22,7 @@ TEST_F(QueueStoreTest, DeepQueueGoesToPagesAndComesBackInOrder) {
   StoreRig::Queue& queue = rig().queue(1);
   for (int i = 0; i < 40; ++i) queue.publish(std::string(100, static_cast<char>('A' + i)));
   rig().turn();
-  queue.storage().page_out();
+  queue.page_out();
   rig().settle_down();
   EXPECT_GT(queue.core().counts().paged, 20u);
   EXPECT_EQ(queue.core().counts().ready, 40u);
@@ -69,7 +69,7 @@ TEST_F(QueueStoreTest, WhatExpiresInPagesIsDeadLetteredBeforeWhatCameLater) {
   StoreRig::Queue& queue = rig().queue(1, settings);
   for (int i = 0; i < 40; ++i) queue.publish(std::string(100, 'a'));
   rig().turn();
-  queue.storage().page_out();
+  queue.page_out();
   rig().settle_down();
   // What is published now stays in memory.
   for (int i = 0; i < 10; ++i) queue.publish(std::string(100, 'b'));
@@ -99,7 +99,7 @@ TEST_F(QueueStoreTest, MessageLivesAsLongAsItShouldWhenTheWallClockWasSetBeforeI
 TEST_F(QueueStoreTest, MessagesInPagesKeepTheirTimeWhenTheWallClockIsSet) {
   StoreRig::Queue& queue = rig().queue(1, with_ttl(60000));
   for (int i = 0; i < 40; ++i) queue.publish(std::string(100, 'a'));
-  queue.storage().page_out();
+  queue.page_out();
   rig().settle_down();
   ASSERT_GT(queue.core().counts().paged, 20u);
   rig().clock().set_forward(kHourMs);
@@ -110,7 +110,7 @@ TEST_F(QueueStoreTest, MessagesInPagesKeepTheirTimeWhenTheWallClockIsSet) {
 TEST_F(QueueStoreTest, MessagesInPagesExpireInTimeAfterTheWallClockWasSetAndARestart) {
   StoreRig::Queue& queue = rig().queue(1, with_ttl(2 * kHourMs));
   for (int i = 0; i < 40; ++i) queue.publish(std::string(100, 'a'));
-  queue.storage().page_out();
+  queue.page_out();
   rig().settle_down();
   rig().clock().set_forward(kHourMs);
   rig().save_state();
@@ -125,7 +125,7 @@ TEST_F(QueueStoreTest, PageThatNoDescriptorIsLeftForIsReadLater) {
   StoreRig::Queue& queue = rig().queue(1);
   for (int i = 0; i < 40; ++i) queue.publish(std::string(100, static_cast<char>('A' + i)));
   rig().turn();
-  queue.storage().page_out();
+  queue.page_out();
   rig().settle_down();
   ASSERT_GT(queue.core().counts().paged, 20u);
   disk_.fail({.operation = Operation::kOpen, .nth = 1, .code = EMFILE});

@@ -207,7 +207,7 @@ TEST_F(QueueStoreTest, HeldMessageOfAPageIsSettledBehindItsRecordToo) {
   queue.execute(effects);
   const auto places = record.hold();
   for (int i = 0; i < 6; ++i) queue.publish(std::string(100, 'a'));
-  queue.storage().page_out();
+  queue.page_out();
   rig().settle_down();
   ASSERT_GT(queue.core().counts().paged, 6u);
   Effects purged;
@@ -329,7 +329,7 @@ TEST_F(QueueStoreTest, LetterOnItsWayIsInTheNextState) {
   settings.dead_letter_exchange = "dead";
   StoreRig::Queue& queue = rig().queue(1, settings);
   for (int i = 0; i < 12; ++i) queue.publish(std::string(100, 'a'));
-  queue.storage().page_out();
+  queue.page_out();
   rig().settle_down();
   rig().save_state();
   for (int i = 0; i < 12; ++i) {
@@ -459,7 +459,7 @@ TEST_F(QueueStoreTest, JournalOverflowsWhileTheStateThatShortensItIsLate) {
 TEST_F(QueueStoreTest, DeletedQueueLeavesNothing) {
   StoreRig::Queue& queue = rig().queue(1);
   for (int i = 0; i < 40; ++i) queue.publish(std::string(100, 'a'));
-  queue.storage().page_out();
+  queue.page_out();
   rig().turn();
   rig().remove(1);
   rig().settle_down();

@@ -73,7 +73,7 @@ class Model {
         ids_[command.queue] = ++last_id_;
         break;
       case 7:
-        queue.storage().page_out();
+        queue.page_out();
         break;
       case 8:
         rig_->store().save_state(true);
@@ -192,6 +192,7 @@ class Model {
     List& list = lists_[queue.id];
     const std::uint64_t ready = core.counts().ready;
     core.departures().set_kept_reasons(config::DiscardReasons().set());
+    const std::uint64_t last = core.last_seq();
     Purge steps = core.begin_purge(DiscardReason::kPurged);
     publish({queue.id}, 0);
     Effects skipped;
@@ -214,9 +215,8 @@ class Model {
     RC_ASSERT(seen == ready);
     RC_ASSERT(steps.count() == ready);
     RC_ASSERT(core.check_balance().empty());
-    std::erase_if(list, [&steps](const auto& item) {
-      return !item.second.held && item.first <= steps.last.value;
-    });
+    std::erase_if(list,
+                  [&steps](const auto& item) { return !item.second.held && item.first <= last; });
   }
 
   // Every turn was written, and synced before a power cut: the disk has exactly the lists.

@@ -320,7 +320,7 @@ void ClientConsumers::settle_amended(Kind kind, const Entries& entries,
   for (auto& [queue, of_queue] : by_queue) {
     tell_queue(connection_.loop(), queue,
                [kind, seqs = std::move(of_queue), amendment](QueueHost& host) {
-                 host.settle_amended(kind, seqs, amendment);
+                 host.settle(kind, seqs, &amendment);
                });
   }
   note_rejections(kind, entries);

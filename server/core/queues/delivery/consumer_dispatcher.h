@@ -89,12 +89,9 @@ class ConsumerDispatcher {
 
   // Makes about `budget` deliveries at most. Returns true if it stopped because of the budget.
   virtual bool pump(std::size_t budget) = 0;
-  virtual void settle(SettleKind kind, std::span<const MessageSeq> seqs) = 0;
-  // As settle(), for a requeue or a rejection. The messages of a stream never change.
-  virtual void settle_amended(SettleKind kind, std::span<const MessageSeq> seqs,
-                              const queue::Amendment& /*amendment*/) {
-    settle(kind, seqs);
-  }
+  // `amendment` may be null. The messages of a stream never change.
+  virtual void settle(SettleKind kind, std::span<const MessageSeq> seqs,
+                      const queue::Amendment* amendment) = 0;
   // Sets the global prefetch limit of the consumer's channel; 0 means no limit. Without it, the
   // queue could send messages that the channel has to give back.
   virtual void set_global_prefetch(ConsumerId id, std::uint16_t count) = 0;

@@ -106,27 +106,18 @@ void QueueDispatcher::deliver(queue::Effect& delivery) {
   send(delivery);
 }
 
-void QueueDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs) {
+void QueueDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs,
+                             const queue::Amendment* amendment) {
   loop_.assert_home();
   EffectsLease effects(loop_);
   if (kind == SettleKind::kAck) host_.statistics().count(Count::kAck, seqs.size());
-  core_.settle(kind, seqs, loop_.now(), effects.get());
+  core_.settle(kind, seqs, loop_.now(), effects.get(), amendment);
   host_.execute(*effects);
   review_memory_pauses();
   if (core_.counts().ready == 0) return;
   // As in RabbitMQ, returned credit is used before the client's next method is handled. A cancel
   // that follows an ack therefore does not prevent the next delivery.
   if (rule_of(kind).is_answer && rule_of(kind).removes()) host_.pump_core(seqs.size());
-  queues_of(loop_).mark_dirty(host_);
-}
-
-void QueueDispatcher::settle_amended(SettleKind kind, std::span<const MessageSeq> seqs,
-                                     const queue::Amendment& amendment) {
-  loop_.assert_home();
-  EffectsLease effects(loop_);
-  core_.settle(kind, seqs, loop_.now(), effects.get(), &amendment);
-  host_.execute(*effects);
-  review_memory_pauses();
   queues_of(loop_).mark_dirty(host_);
 }
 

@@ -27,9 +27,8 @@ class QueueDispatcher final : public ConsumerDispatcher {
   void deliver(queue::Effect& delivery);
 
   bool pump(std::size_t budget) override;
-  void settle(SettleKind kind, std::span<const MessageSeq> seqs) override;
-  void settle_amended(SettleKind kind, std::span<const MessageSeq> seqs,
-                      const queue::Amendment& amendment) override;
+  void settle(SettleKind kind, std::span<const MessageSeq> seqs,
+              const queue::Amendment* amendment) override;
   void set_global_prefetch(ConsumerId id, std::uint16_t count) override;
   void on_lease_changed() override { update_hold(); }
   void review_memory_pauses() override {

@@ -124,7 +124,8 @@ void StreamDispatcher::cancel_for_costly_rule(const ConsumerLink& link) {
   cancel(link.id);
 }
 
-void StreamDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs) {
+void StreamDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs,
+                              const queue::Amendment*) {
   loop_.assert_home();
   const queue::SettleRule& rule = rule_of(kind);
   if (kind == SettleKind::kAck) host_.statistics().count(Count::kAck, seqs.size());

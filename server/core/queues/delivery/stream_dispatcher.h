@@ -23,7 +23,8 @@ class StreamDispatcher final : public ConsumerDispatcher {
       : ConsumerDispatcher(loop, host), stream_(stream) {}
 
   bool pump(std::size_t budget) override;
-  void settle(SettleKind kind, std::span<const MessageSeq> seqs) override;
+  void settle(SettleKind kind, std::span<const MessageSeq> seqs,
+              const queue::Amendment* amendment) override;
   // A stream's consumer keeps the prefetch limit with which it began.
   void set_global_prefetch(ConsumerId /*id*/, std::uint16_t /*count*/) override {}
   // The log goes on taking messages without a lease, and pump() checks the lease for the consumers.

@@ -113,11 +113,7 @@ void CommitShare::finish(Loop& home, const std::function<void(bool)>& then) {
   for (const Commit::Settlement& settlement : settlements_) {
     QueueHost* host = queues_of(home).find(settlement.queue);
     if (host == nullptr) continue;
-    if (settlement.amendment) {
-      host->settle_amended(settlement.kind, settlement.seqs, *settlement.amendment);
-    } else {
-      host->settle(settlement.kind, settlement.seqs);
-    }
+    host->settle(settlement.kind, settlement.seqs, settlement.amendment.get());
   }
   if (!has_returns_) return then(true);
   queues_of(home).dead_letters().when_moved([&store = store_of(home), then] {

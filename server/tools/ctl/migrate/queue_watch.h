@@ -18,7 +18,7 @@
 
 namespace leveret::ctl::migration {
 
-// The shovels of the migration. Only the Mover changes this.
+// The shovels of the migration, which the Mover starts and stops.
 struct Shovels {
   std::map<QueueName, ShovelStatus> running;
   std::set<QueueName> stopping;
@@ -34,7 +34,7 @@ class QueueWatch {
 
   // The arguments must outlive this object.
   QueueWatch(const Settings& settings, OldBroker& from, const NewBroker& to,
-             Definitions& definitions, const Shovels& shovels)
+             Definitions& definitions, Shovels& shovels)
       : settings_(settings), old_(from), new_(to), definitions_(definitions), shovels_(shovels) {}
 
   // Reads the stored balances and the list of queues.
@@ -107,7 +107,7 @@ class QueueWatch {
   OldBroker& old_;
   const NewBroker& new_;
   Definitions& definitions_;
-  const Shovels& shovels_;
+  Shovels& shovels_;
   ClientWatch clients_{settings_, old_};
   Ledger ledger_{old_, new_};
   ExpiryKeeper expiries_{new_};
