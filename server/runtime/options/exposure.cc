@@ -24,6 +24,17 @@ void warn_about_exposure(const Options& options, config::Configuration* configur
         "addresses of the AMQP listeners; choose its address with metrics.listeners, or set "
         "`metrics: off`");
   }
+  // A check leaves this out, because such a listener is right for a proxy in the same pod.
+  if (options.container && options.action == Options::Action::kServe) {
+    for (const auto* listeners : {&settings.listeners, &settings.other_listeners}) {
+      for (const config::Listener& listener : *listeners) {
+        if (listener.address.empty() || serves_other_hosts(listener)) continue;
+        configuration->notices.push_back(
+            "port " + std::to_string(listener.port) + " listens on " + listener.address +
+            ", so it can be reached only from inside the container; the address '*' changes that");
+      }
+    }
+  }
   // The loader has the same warning for the list in the file.
   const auto is_guest = [](const config::UserDefinition& user) { return user.name == "guest"; };
   if (options.loopback_users && !settings.loopback_users.empty() &&

@@ -54,6 +54,7 @@ def test_variables_of_rabbitmq_that_do_nothing_are_named(tmp_path, monkeypatch):
 def test_listeners_of_the_file_hold_however_they_are_written(tmp_path, text):
     (tmp_path / "mine").write_text(text)
     with running(tmp_path, "--container", "--config", str(tmp_path / "mine")) as one:
+        assert "listens on 127.0.0.1" in one.wait_line("reached only from inside")
         assert [host for host, _ in one.wait_start()] == ["127.0.0.1"]
 
 

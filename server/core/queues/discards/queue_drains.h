@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "queue/command_types.h"
 #include "queue/effects.h"
+#include "queue/removal/purge.h"
 #include "server/core/queues/discards/discarded_message.h"
 
 namespace leveret::server {
