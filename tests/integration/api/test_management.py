@@ -37,6 +37,18 @@ def test_api_and_metrics_count_what_has_just_happened(api, client):
     assert api("GET", "overview")["message_stats"]["get"] == 1
 
 
+@pytest.mark.parametrize("key, value, needed", [
+    ("dead-letter-strategy", "at-least-once", {"dead-letter-exchange": "amq.fanout", "overflow": "reject-publish"}),
+    ("group-concurrency", 2, {"group-by": "tenant"}),
+    ("delayed-retry-backoff", "linear", {"delayed-retry-type": "all", "delayed-retry-min": 1, "delayed-retry-max": 9})])
+def test_a_setting_is_in_force_only_with_those_that_it_needs(api, key, value, needed):
+    for name, others in ("alone", {}), ("complete", needed):
+        api("PUT", f"policies/%2F/{name}", {"pattern": name, "definition": {key: value, **others}})
+        api("PUT", f"queues/%2F/{name}", {"durable": True, "arguments": {"x-queue-type": "quorum"}})
+        settings = api("GET", f"queues/%2F/{name}")["settings"]
+        assert [it["in_force"] for it in settings if it["key"] == key] == [bool(others)]
+
+
 def test_changes_outlive_a_kill_and_guest_stays_deleted(api):
     admin = api.add_user("admin", "administrator")
     admin("PUT", "vhosts/shop", {"default_queue_type": "quorum"})

@@ -47,6 +47,14 @@ std::map<std::string_view, protocol::FieldValue> merged_keys(
   return keys;
 }
 
+bool lacks_other_setting(std::string_view key, const config::QueueSettings& queue) {
+  if (key == "dead-letter-strategy")
+    return queue.dead_letter_strategy == config::DeadLetterStrategy::kAtLeastOnce &&
+           !queue.keeps_dead_letters();
+  if (key == "delayed-retry-backoff") return !config::retry_waits_can_grow(queue);
+  return key == config::kGroupConcurrencyKey && !queue.group_by;
+}
+
 bool is_operator_policy(const Call& call) {
   return call.request.path[1] == "operator-policies";
 }
@@ -96,7 +104,7 @@ void write_policies(JsonWriter& out, const config::EffectivePolicy& policy) {
 }
 
 void write_settings(JsonWriter& out, const config::EffectivePolicy& policy,
-                    protocol::FieldTable arguments) {
+                    protocol::FieldTable arguments, const config::QueueSettings& queue) {
   // No policy can set these arguments, so they are always in effect.
   constexpr auto kOwnArguments =
       std::to_array<std::string_view>({"x-delayed-type", "x-recent-history-length", "x-cache-size",
@@ -121,7 +129,8 @@ void write_settings(JsonWriter& out, const config::EffectivePolicy& policy,
         if (from != nullptr) out.field("policy", from->name);
         out.field("in_force", known == nullptr
                                   ? is_own(entry.name)
-                                  : key->policy.get() == from && !known->policy.what.empty());
+                                  : key->policy.get() == from && !known->policy.what.empty() &&
+                                        !lacks_other_setting(key->name, queue));
       });
     }
   };

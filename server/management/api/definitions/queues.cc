@@ -193,7 +193,8 @@ class QueueAnswer {
     out.objects("consumer_details", consumer_rows(connections_, queues_),
                 [&](const auto& one) { write_consumer(out, call_, one); });
     out.field("incoming", kEmptyArray).field("deliveries", kEmptyArray);
-    write_settings(out, row.listed.policy, protocol::FieldTable(row.listed.definition.arguments));
+    write_settings(out, row.listed.policy, protocol::FieldTable(row.listed.definition.arguments),
+                   row.listed.settings);
   }
 
   Call& call_;
