@@ -216,7 +216,7 @@ class Model {
     RC_ASSERT(steps.count() == ready);
     RC_ASSERT(core.check_balance().empty());
     std::erase_if(list,
-                  [&steps](const auto& item) { return !item.second.held && item.first <= last; });
+                  [last](const auto& item) { return !item.second.held && item.first <= last; });
   }
 
   // Every turn was written, and synced before a power cut: the disk has exactly the lists.
