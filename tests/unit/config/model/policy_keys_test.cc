@@ -78,7 +78,7 @@ const std::set<std::string> kUnchecked = {"consumer-disconnected-timeout",
 
 std::string as_shown(const std::string& yaml) {
   const std::string bare = yaml.front() == '\'' ? yaml.substr(1, yaml.size() - 2) : yaml;
-  if (yaml == "[a]") return "['a']";
+  if (yaml == "[a]") return "this list";
   const bool plain = yaml == "true" || yaml.find_first_not_of("-.0123456789") == yaml.npos;
   return plain ? bare : "'" + bare + "'";
 }

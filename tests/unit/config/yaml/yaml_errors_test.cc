@@ -21,9 +21,10 @@ const std::string kTopKeys =
     "amqp10, mqtt, stomp, websocket, event_exchange, discarded, shutdown, federation_upstreams, "
     "federation_upstream_sets";
 const std::string kLimitKeys =
-    "frame_max, channel_max, heartbeat, handshake_timeout, max_message_size, connection_max, "
+    "frame_max, channel_max, heartbeat, handshake_timeout, read_interval, max_message_size, "
+    "connection_max, "
     "consumers_per_channel, memory_watermark, disk_free_limit, paging_budget, output_buffer, "
-    "read_interval, consumer_timeout, gather_max, gather_memory";
+    "consumer_timeout, gather_max, gather_memory";
 
 TEST(YamlErrors, SyntaxErrorsNameTheirPlace) {
   expect_errors({
