@@ -66,6 +66,23 @@ def test_a_slow_consumer_without_acks_gets_what_was_sent(steady, stopping):
     assert len(received) + connect(third.address).channel().ready("q") == 20
 
 
+def test_a_slow_consumer_keeps_what_a_hung_leader_has_sent(steady):
+    leader, follower = steady.leader(), steady.followers()[0]
+    publisher, slow = connect(leader.address).channel(), connect(follower.address).channel()
+    slow.consume(slow.queue("q"), no_ack=True)
+    for _ in range(5):
+        publisher.publish("", "q", bytes(100_000))
+    publisher.await_ready("q", 0, timeout=PATIENCE)
+    time.sleep(2)
+    leader.freeze()
+    try:
+        follower.wait_log("connections closed because their leader is unreachable")
+        slow.send("basic.qos")
+        assert len(slow.deliveries(5, timeout=PATIENCE)) == 5
+    finally:
+        leader.kill()
+
+
 def test_the_former_leader_refuses_no_connection(steady):
     leader = steady.leader()
     with ThreadPoolExecutor() as pool:

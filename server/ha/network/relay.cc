@@ -68,9 +68,10 @@ void Relay::serve(ConnectionId id) {
   bool is_open = true;
   if (pair.phase == Pair::Phase::kGreeting) is_open = greet(id, pair);
   if (pair.phase == Pair::Phase::kDialing) await_tunnel(id, pair);
-  if (pair.phase == Pair::Phase::kSplicing && !splice(id, pair)) {
-    std::exchange(pair.leader, nullptr)->abort();
+  if (pair.phase == Pair::Phase::kSplicing && !splice(id, pair))
     pair.phase = Pair::Phase::kFlushing;
+  if (pair.phase == Pair::Phase::kFlushing && pair.leader) {
+    std::exchange(pair.leader, nullptr)->abort();
     pair.tunnel_ended_at = loop_.now();
   }
   if (pair.phase == Pair::Phase::kFlushing) is_open = flush_client(id, pair);
@@ -250,8 +251,13 @@ void Relay::check_deadlines() {
       set_deadline(id, pair, loop_.now() + kHandoverGraceMs);
       continue;
     }
+    if (pair.phase == Pair::Phase::kSplicing) {
+      ++cut_off;
+      pair.phase = Pair::Phase::kFlushing;
+      serve(id);
+      continue;
+    }
     if (waits) ++unserved;
-    if (pair.phase == Pair::Phase::kSplicing) ++cut_off;
     remove(id);
   }
   checks_soon_ = false;
