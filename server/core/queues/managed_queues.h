@@ -33,7 +33,7 @@ inline std::uint16_t loop_of_affinity(std::string_view affinity, std::uint16_t l
 }
 
 // The rules of a front end that declares queues for its clients. They follow from the names, so
-// they hold whoever creates such a queue. It has no state. This base class manages no queue.
+// they also apply if another client declares the queue. This stateless base class has no rules.
 class ManagedQueues {
  public:
   // In messages and bytes; 0: no limit.

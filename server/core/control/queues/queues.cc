@@ -86,7 +86,7 @@ std::uint16_t choose_home(Control& control, const QueueDeclaration& wanted) {
   return control.homes.choose_home(client->declarer, wanted.loop, is_temporary);
 }
 
-// An affinity overrides the choice of whoever creates the queue.
+// An affinity overrides the event loop that the declaration asks for.
 std::uint16_t final_home(const Control& control, const QueueDeclaration& wanted) {
   const auto affinity = managed_queues->traits_of(wanted.name).affinity;
   return affinity ? loop_of_affinity(*affinity, control.loop.loops().count()) : wanted.loop;
