@@ -32,14 +32,6 @@ def eventually(condition, what="it", limit=PATIENCE):
     return result
 
 
-def free_ports(host, count):
-    sockets = [socket.create_server((host, 0)) for _ in range(count)]
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
-
-
 class Node:
     """One daemon that keeps its ports over restarts. `host`: see hosts.py; else it has a loopback address of its own,
     where no connection of another program takes these ports meanwhile."""
@@ -50,13 +42,22 @@ class Node:
         self.directory.mkdir(parents=True, exist_ok=True)
         self.config, self.log, self.data = (self.directory / part for part in ("leveret.yaml", "log.txt", "data"))
         self.host = host.address if host else "127.{}.{}.{}".format(*random.SystemRandom().sample(range(1, 255), 3))
-        self.ports = dict(zip(("amqp", "management", "metrics", "peers"), free_ports("" if host else self.host, 4),
-                              strict=True))
+        self.chosen_ports = set()
+        self.ports = {use: self.new_port() for use in ("amqp", "management", "metrics", "peers")}
         self.address = (self.host, self.ports["amqp"])
         self.peer_address = f"{self.host}:{self.ports['peers']}"
         self.process = None
         self.binary = binary()
         self.log.touch()
+
+    def new_port(self):
+        """A free port. The kernel may offer an earlier one again while the node does not listen on it."""
+        while True:
+            with socket.create_server(("" if self.prefix else self.host, 0)) as probe:
+                port = probe.getsockname()[1]
+            if port not in self.chosen_ports:
+                self.chosen_ports.add(port)
+                return port
 
     def configure(self, text, listener=""):
         self.config.write_text(
@@ -209,7 +210,12 @@ class Cluster:
 
     def leader(self, without=None):
         others = [node for node in self.nodes if node is not without]
-        return eventually(lambda: next((node for node in others if node.is_healthy("leader")), None), "a leader")
+        try:
+            return eventually(lambda: next((node for node in others if node.is_healthy("leader")), None), "a leader")
+        except AssertionError as error:
+            ends = [f"{node.name} {'runs' if node.runs() else 'does not run'}:\n"
+                    + "\n".join(node.log.read_text(errors="replace").splitlines()[-8:]) for node in self.nodes]
+            raise AssertionError("\n".join([str(error), *ends])) from None
 
     def followers(self):
         leader = self.leader()

@@ -3,7 +3,7 @@ import random
 import re
 
 # `nodes` puts the modules of the crash loop on the path.
-from nodes import await_service, free_ports
+from nodes import await_service
 
 from mqtt_rounds import MqttLife  # isort: skip
 
@@ -14,7 +14,7 @@ class CurrentLeader:
     def __init__(self, cluster):
         self.cluster, self.node = cluster, None
         for node in cluster.nodes:
-            node.ports["mqtt"] = next(port for port in free_ports(node.host, 5) if port not in node.ports.values())
+            node.ports["mqtt"] = node.new_port()
             listener = f"{{address: {node.host}, port: {node.ports['mqtt']}, protocol: mqtt}}"
             node.config.write_text(re.sub(r"(?m)^(listeners: .*)\]$", rf"\1, {listener}]", node.config.read_text()))
 

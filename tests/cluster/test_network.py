@@ -9,13 +9,13 @@ from contextlib import closing, suppress
 from pathlib import Path
 
 from gateway import Gateway
-from nodes import BROKEN, PATIENCE, SECRET, Cluster, await_service, connect, eventually, free_ports, publish, read
+from nodes import BROKEN, PATIENCE, SECRET, Cluster, await_service, connect, eventually, publish, read
 from reconnect_storm import GREETING, storm
 
 
 def listen_elsewhere(cluster, node):
     """Moves the node's cluster port away from the address that the others dial. Returns where it is now."""
-    [port] = free_ports(node.host, 1)
+    port = node.new_port()
     cluster.configure(section=f", listen: '{node.host}:{port}'", nodes=[node])
     return node.host, port
 

@@ -2,7 +2,7 @@
 import base64
 import shutil
 
-from nodes import SECRET, await_same_files, await_service, connect, eventually, free_ports, publish, read
+from nodes import SECRET, await_same_files, await_service, connect, eventually, publish, read
 
 
 def roles(node):
@@ -127,7 +127,7 @@ def test_one_node_and_then_all_nodes_move_to_other_addresses(cluster):
     publish(cluster.leader(), "q", range(10))
     for moving in (cluster.followers()[:1], cluster.nodes):
         for node in moving:
-            node.peer_address = f"{node.host}:{free_ports(node.host, 1)[0]}"
+            node.peer_address = f"{node.host}:{node.new_port()}"
             node.kill()
         cluster.configure(nodes=moving)
         for node in moving:
