@@ -215,7 +215,6 @@ FilePlan Broker::load(config::StoredDefinitions& stored) {
   load_definitions(control(), stored, non_durable, *database_);
   note_first_queue_giving_way(control(), stored, configuration_.settings,
                               database_->next_store_id());
-  restore_key_queues(control(), store_->store());
   registry_ = std::make_unique<Registry>(control(), stored,
                                          source_.file.empty() ? configuration_.file : source_.file,
                                          std::bind_front(&Broker::publish_users, this));
@@ -256,6 +255,7 @@ void Broker::start() {
   stored = {};
   federation_ = std::make_unique<FederationLinks>(link_services, control());
   apply(plan);
+  restore_key_queues(control(), store_->store());
   if (!control().event_vhost.empty())
     lifecycle_events(control_loop()).subscribe(std::make_unique<EventExchange>(control()));
   if (has_subscription_routers(control())) request_rule_format(control());

@@ -218,6 +218,18 @@ bindings: [{{source: file, destination: q}}, {{source: once, destination: q}}]
     assert channel.bodies("q") == list("aba")
 
 
+def test_a_start_does_not_restore_keys_that_a_policy_no_longer_stores(start_daemon, confirming):
+    config = QUICK_HASHES + "policies: [{name: p, pattern: once, definition: {cache-persistence: disk}}]\n"
+    daemon = start_daemon(config)
+    declare(confirming(daemon), {"x-cache-size": 5})
+    send(confirming(daemon), "a")
+    send(confirming(crash(daemon).start()), "ab")
+    crash(daemon).write_config(config.replace("disk", "memory"))
+    channel = confirming(daemon.start())
+    send(channel, "a")
+    assert channel.bodies("q") == list("aba")
+
+
 def test_keys_survive_a_backup_and_a_repair(daemon, confirming, tmp_path):
     channel = confirming(daemon)
     declare(channel)

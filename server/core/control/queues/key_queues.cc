@@ -116,7 +116,7 @@ bool load_key_queue(Control& control, Vhost& vhost, const config::StoredQueue& s
 void restore_key_queues(Control& control, queue::store::Store& store) {
   for (const auto& [vhost_name, vhost] : control.vhosts.all()) {
     for (const auto& [name, exchange] : vhost->exchanges) {
-      if (!exchange.spec.cache) continue;
+      if (!exchange.spec.cache || !exchange.spec.cache->key_queue()) continue;
       if (const QueueRecord* queue = vhost->find_queue(key_queue_name(name))) {
         restore_keys(store, queue->store_id, control.loop.clock().now_ms(),
                      exchange.spec.cache.get());

@@ -24,7 +24,7 @@ bool waits_for_key_queue(Control& control, Vhost& vhost, const std::string& exch
 
 // At start, after the exchanges. False: the stored queue is no key queue.
 bool load_key_queue(Control& control, Vhost& vhost, const config::StoredQueue& stored);
-// At start, after the definitions and before any loop runs. Fills the caches from the store.
+// At start, once policies are in force and before any loop runs. Fills the caches from the store.
 void restore_key_queues(Control& control, queue::store::Store& store);
 
 }  // namespace leveret::server
