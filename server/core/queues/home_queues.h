@@ -12,6 +12,7 @@
 #include "server/core/queues/memory/loop_budget.h"
 #include "server/core/queues/memory/page_reads.h"
 #include "server/core/queues/publish/duplicate_confirms.h"
+#include "server/core/queues/publish/under_way.h"
 #include "server/core/queues/queue_host.h"
 #include "server/runtime/loop/loop.h"
 
@@ -78,6 +79,8 @@ class HomeQueues {
   DeadLetters& dead_letters() { return dead_letters_; }
   WaitingQueues& waiting_queues() { return waiting_queues_; }
   DuplicateConfirms& duplicate_confirms() { return duplicate_confirms_; }
+  // The commits of this loop that have chosen their queues, but have not sent the messages yet.
+  UnderWay& reserving_commits() { return reserving_commits_; }
 
   // Before the loop runs. The register must outlive the loop's last iteration.
   void set_loss_register(LossRegister& losses) { losses_ = &losses; }
@@ -137,6 +140,7 @@ class HomeQueues {
   DeadLetters dead_letters_;
   WaitingQueues waiting_queues_{loop_};
   DuplicateConfirms duplicate_confirms_{loop_};
+  UnderWay reserving_commits_;
   const std::atomic<MonotonicMs>* lease_until_ = nullptr;  // null: there is no cluster
   bool lease_expired_ = false;
   bool is_frozen_ = false;

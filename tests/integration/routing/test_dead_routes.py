@@ -58,6 +58,32 @@ def test_a_message_is_in_the_deleted_queue_or_reaches_the_alternate(connect, cha
     channel.await_ready(spare, total - removed)
 
 
+def test_a_deletion_waits_for_commits_that_span_loops(connect, channel, name):
+    spare = channel.exchange(name("spare"), "fanout")
+    channel.bind(channel.queue(spare), spare)
+    exchange = channel.exchange(name("e"), "fanout", arguments={"alternate-exchange": spare})
+    others = [channel.queue(name(f"other{i}")) for i in range(4)]
+    queue, commits, removed = name("q"), 400, 0
+
+    def publish(publisher):
+        publisher.call("tx.select")
+        for _ in range(commits):
+            for other in others:
+                publisher.publish("", other)
+            publisher.publish(exchange, "")
+            publisher.send("tx.commit")
+        for _ in range(commits):
+            publisher.wait("tx.commit-ok")
+
+    threads = [threading.Thread(target=publish, args=[connect().channel()]) for _ in range(8)]
+    for thread in threads:
+        thread.start()
+    while any(thread.is_alive() for thread in threads):
+        channel.bind(channel.queue(queue), exchange)
+        removed += channel.call("queue.delete", queue=queue).message_count
+    channel.await_ready(spare, commits * len(threads) - removed)
+
+
 def test_a_commit_uses_the_alternate_exchange_if_the_queue_has_gone(channel, name):
     spare = channel.exchange(name("spare"), "fanout")
     channel.bind(channel.queue(spare), spare)

@@ -188,7 +188,7 @@ void QueueDeletion::undo_forget() {
 }
 
 // No loop sends another message for this queue alone. An answer comes behind those that it has
-// sent.
+// routed already.
 void QueueDeletion::await_arrivals(Loop& home, const Reply<QueueDeleted>& reply) {
   // On a full disk a loop may not answer, and the deletion may be what frees the disk.
   constexpr MonotonicMs kPatienceMs = 1000;
@@ -198,15 +198,15 @@ void QueueDeletion::await_arrivals(Loop& home, const Reply<QueueDeleted>& reply)
     if (std::exchange(*timer, {})) self->carry_out(same, reply);
   };
   *timer = home.call_at(home.now() + kPatienceMs, go_on);
-  std::set<std::uint16_t> others;
-  for (std::uint16_t i = 0; i < home.loops().count(); ++i) others.insert(i);
-  others.erase(home.index());
-  ask_each<Done>(
-      home, others, [](Loop& other, const Reply<Done>& back) { back(other, {}); },
-      [go_on, timer](Loop& same, const auto&) {
-        same.cancel_timer(*timer);
-        go_on(same);
-      });
+  std::set<std::uint16_t> loops;
+  for (std::uint16_t i = 0; i < home.loops().count(); ++i) loops.insert(i);
+  const auto question = [](Loop& asked, const Reply<Done>& back) {
+    queues_of(asked).reserving_commits().when_ended([&asked, back] { back(asked, {}); });
+  };
+  ask_each<Done>(home, loops, question, [go_on, timer](Loop& same, const auto&) {
+    same.cancel_timer(*timer);
+    go_on(same);
+  });
 }
 
 void QueueDeletion::carry_out(Loop& home, const Reply<QueueDeleted>& reply) {

@@ -75,6 +75,7 @@ class RunningCommit : public std::enable_shared_from_this<RunningCommit> {
   Records take_records(std::size_t end);
   void decide_claims();
   void note_ordered() {
+    if (reserving_ != 0) queues_of(loop_).reserving_commits().end(std::exchange(reserving_, 0));
     if (const Task ordered = std::exchange(commit_.on_ordered, nullptr)) ordered(loop_);
   }
   void note_decided(bool accepted) {
@@ -91,7 +92,8 @@ class RunningCommit : public std::enable_shared_from_this<RunningCommit> {
   std::size_t reports_left_ = 0;
   Step next_ = nullptr;
   std::uint64_t bytes_ = 0;
-  std::uint64_t claiming_ = 0;  // see DuplicateConfirms::claiming()
+  std::uint64_t claiming_ = 0;   // see DuplicateConfirms::claiming()
+  std::uint64_t reserving_ = 0;  // see HomeQueues::reserving_commits()
   std::uint32_t pinned_file_ = 0;
   bool is_accepted_ = true;
   bool is_reserved_ = false;
@@ -124,6 +126,7 @@ Published RunningCommit::start(bool always_mails) {
     refuse();
   } else if (std::ranges::count_if(shares_, &CommitShare::has_unplaced) > 1) {
     is_reserved_ = true;
+    reserving_ = queues_of(loop_).reserving_commits().begin();
     run_round(&CommitShare::has_unplaced, &RunningCommit::reserve_share, &RunningCommit::place);
   } else {
     // A single loop can check the room and take the messages in one step.
