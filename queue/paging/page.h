@@ -47,6 +47,8 @@ struct PageLocation {
   // Wall clock minus monotonic clock when its messages' times were written. Not stored itself.
   std::int64_t wall_minus_monotonic = 0;
   std::vector<SharedRecords> shared = {};  // One item for each file, which may be `segment` itself.
+  // The store id of the page's queue, if records of other queues may lie between its own; else 0.
+  std::uint64_t queue = 0;
 
   void add_shared(std::uint32_t in_segment, std::uint64_t record_bytes);
   // What reading the page takes from the disk.

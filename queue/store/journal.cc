@@ -346,6 +346,7 @@ Journal::Appended Journal::append(RecordBatch& batch) {
   if (error) return not_appended(*error);
   counters_.records += batch.records();
   counters_.bytes += batch.bytes();
+  result.begin = {current_->name.number, current_->end - batch.bytes()};
   result.position = written_.load(std::memory_order_relaxed) + batch.bytes();
   written_.store(result.position, std::memory_order_release);
   return result;
@@ -451,13 +452,22 @@ std::vector<Journal::FileInfo> Journal::closed_files() const {
   return closed_;
 }
 
+std::optional<Journal::FileInfo> Journal::find_file(std::uint32_t number) const {
+  const Lock lock(mutex_);
+  if (current_ && current_->name.number == number) return FileInfo{current_->name, current_->end};
+  for (const FileInfo& file : closed_) {
+    if (file.name.number == number) return file;
+  }
+  return std::nullopt;
+}
+
 void Journal::adopt(const FileInfo& file) {
   const Lock lock(mutex_);
   closed_.push_back(file);
   closed_untold_.push_back({file.name.number, file.bytes});
 }
 
-DiskFailure Journal::retire(std::uint32_t up_to) {
+DiskFailure Journal::retire(std::uint32_t up_to, const TakeOver& take_over) {
   std::vector<FileInfo> files;
   {
     const Lock lock(mutex_);
@@ -470,8 +480,14 @@ DiskFailure Journal::retire(std::uint32_t up_to) {
   }
   for (auto file = files.begin(); file != files.end(); ++file) {
     const std::string name = file->name.text();
-    // Somebody may still want to look at a damaged one.
-    auto error = file->damaged ? disk_.rename(name, set_aside_name(name)) : disk_.remove(name);
+    const DiskResult<bool> is_taken = take_over ? take_over(file->name, file->damaged) : false;
+    DiskFailure error;
+    if (!is_taken) {
+      error = is_taken.error();
+    } else if (!*is_taken) {
+      // Somebody may still want to look at a damaged one.
+      error = file->damaged ? disk_.rename(name, set_aside_name(name)) : disk_.remove(name);
+    }
     if (error = unless_lost(disk_, name, std::move(error)); !error) continue;
     // It goes another time.
     const Lock lock(mutex_);

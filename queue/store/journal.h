@@ -49,6 +49,7 @@ class Journal {
   struct Appended {
     Outcome outcome = Outcome::kWritten;
     JournalPosition position = 0;  // behind the batch
+    JournalPlace begin = {};       // of the batch
   };
   // kNoSpace: nothing was appended; the caller keeps the batch and tries again.
   Appended append(RecordBatch& batch);
@@ -111,10 +112,14 @@ class Journal {
   };
   // Files of this process and those adopted, oldest first, without the current one.
   std::vector<FileInfo> closed_files() const;
+  // A closed file or the current one, with the bytes that are written so far.
+  std::optional<FileInfo> find_file(std::uint32_t number) const;
   // Files that recovery found, and made durable, and that may still be needed.
   void adopt(const FileInfo& file);
   // Forgets and removes closed files with numbers up to this one. Damaged ones are set aside.
-  DiskFailure retire(std::uint32_t up_to);
+  // A file for which take_over() returns true is only forgotten.
+  using TakeOver = std::function<DiskResult<bool>(const FileName&, bool is_damaged)>;
+  DiskFailure retire(std::uint32_t up_to, const TakeOver& take_over = nullptr);
 
   // The last call but for getters: makes everything durable and gives back space that was allocated
   // ahead. False: failed.

@@ -200,7 +200,9 @@ bool parse_queue_states(std::string_view payload, std::vector<QueueState>* state
     state.delivered_up_to = in.u64();
     const std::uint32_t pages = in.u32();
     for (std::uint32_t i = 0; i < pages; ++i) {
-      if (!read_page(&in, &state.pages.emplace_back())) return false;
+      Page& page = state.pages.emplace_back();
+      if (!read_page(&in, &page)) return false;
+      if (is_journal_segment(page.location.segment)) page.location.queue = state.queue;
     }
     if (in.failed()) return false;
   }

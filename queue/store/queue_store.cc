@@ -147,6 +147,8 @@ bool QueueStore::end_record(const MessageRef& message) {
   }
   MessageRecordInfo info;
   info.published_wall_ms = record.published_wall_ms;
+  if (record.targets.size() == 1)
+    pages_.index().note_record(record.targets.front().place, batch_.bytes());
   batch_.add_message(info, message, record.targets, record.settles);
   return true;
 }
@@ -266,6 +268,8 @@ std::optional<JournalPosition> QueueStore::write_turn() {
     const Journal::Appended appended = parts_.journal->append(batch_);
     if (appended.outcome != Journal::Outcome::kWritten) return std::nullopt;
     position_ = appended.position;
+    if (pages_.index().note_batch(appended.begin, batch_.bytes()))
+      pages_.index().forget_before(std::min(queues_.oldest_needed(), journal_file_));
     batch_.clear();
   } else {
     position_ = parts_.journal->written();

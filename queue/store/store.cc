@@ -329,12 +329,15 @@ void Store::finish_saving() {
 void Store::plan_compaction(const SegmentUse& use) {
   PageCompaction::Plan plan{
       segments_.choose_sparse(use, first_unmeasured_segment_, options_.compaction_slack_bytes)};
-  if (plan.segments.empty()) {
-    compact_at_ = kNever;
-    return;
-  }
   plan.start_at = compact_at_ =
-      std::min(compact_at_, clock_.now_ms() + options_.compaction_delay_ms);
+      plan.segments.empty() ? kNever
+                            : std::min(compact_at_, clock_.now_ms() + options_.compaction_delay_ms);
+  // These do not wait, because a busy journal can add several of them each second.
+  if (const std::vector<std::uint32_t> underused = segments_.underused(); !underused.empty()) {
+    if (plan.start_at > clock_.now_ms()) plan = {};
+    plan.segments.insert(plan.segments.end(), underused.begin(), underused.end());
+  }
+  if (plan.segments.empty()) return;
   for (std::size_t i = 0; i < loops_.size(); ++i)
     posts_[i]([loop = loops_[i], plan] { loop->compaction().follow(plan); });
 }
@@ -400,7 +403,7 @@ void Store::write_state() {
     states_.clear();
     for (const PageLocation& page : std::exchange(gone_unsaved_, {})) segments_.release(page);
     if (error = segments_.remove_unneeded(); error) return error;
-    return journal_->retire(retire);
+    return journal_->retire(retire, std::bind_front(&Segments::take_over, &segments_));
   };
   if (const auto error = settle()) return postpone_state(*error);
   // Another program may be filling the disk, and would take the space that has just been freed.

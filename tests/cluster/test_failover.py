@@ -191,11 +191,12 @@ def test_a_page_that_rots_under_the_leader_is_read_from_another_node(unstarted):
     leader, follower = cluster.leader(), cluster.followers()[0]
     publish(leader, "q", range(4000), size=2000)
     await_same_files(*cluster.nodes)
-    # Only a saved state makes the journal's copy unneeded, and a takeover saves one.
+    # Only a saved state names the pages, and a takeover saves one.
     leader.run("cluster", "handover", follower.name)
     await_same_files(*cluster.settle().nodes)
-    for segment in follower.data.glob("segment-*"):
-        follower.flip_bit(segment.name)
+    for pages in [*follower.data.glob("segment-*"), *follower.data.glob("journal-*")]:
+        if pages.read_bytes().count(b"." * 1000) > 10:
+            follower.flip_bit(pages.name)
     # The background comparison may find the damage before this client does.
     with suppress(*BROKEN):
         read(leader, "q")

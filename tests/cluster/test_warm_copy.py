@@ -22,7 +22,7 @@ def test_a_copy_has_the_same_bytes_and_takes_over_by_a_restart(daemon):
     follow(copy, source)
     publish(source, "deep", range(3000, 6000), size=2000)
     publish(source, "log", range(500), size=1000, arguments=STREAM)
-    publish(source, "large", [1], size=5 << 20)
+    publish(source, "large", [1, 2], size=5 << 20)  # Such a page is always copied to a segment.
     source.ctl("add_vhost", "shop")
     await_same_files(source, copy)
     kinds = {name.partition("-")[0] for name in copy.files()}
@@ -31,7 +31,7 @@ def test_a_copy_has_the_same_bytes_and_takes_over_by_a_restart(daemon):
     copy.kill()
     copy.start().wait_log("now belongs to this broker").wait_log(STARTED)
     assert read(copy, "deep") == list(range(6000))
-    assert read(copy, "large") == [1]
+    assert read(copy, "large") == [1, 2]
     assert read(copy, "log", 500, arguments={"x-stream-offset": "first"}) == list(range(500))
     assert "shop" in copy.ctl("list_vhosts")
     assert "[error]" not in copy.output()

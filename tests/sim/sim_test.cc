@@ -11,13 +11,17 @@ namespace {
 void expect_coverage(const Simulation::Coverage& seen) {
   std::cout << seen.pages_moved << " pages moved, " << seen.crashes_in_compaction
             << " crashes in a compaction, " << seen.shared_images << " shared images, "
-            << seen.starts_with_shared_images << " starts with them\n";
+            << seen.starts_with_shared_images << " starts with them, "
+            << seen.starts_with_journal_pages << " starts with pages in journal files, "
+            << seen.starts_with_former_journals << " with renamed ones\n";
   // A replay, or a run of a few seeds, need not reach every path.
   if (seen.runs < 500) return;
   EXPECT_GT(seen.pages_moved, 0U);
   EXPECT_GT(seen.crashes_in_compaction, 0U);
   EXPECT_GT(seen.shared_images, 0U);
   EXPECT_GT(seen.starts_with_shared_images, 0U);
+  EXPECT_GT(seen.starts_with_journal_pages, 0U);
+  EXPECT_GT(seen.starts_with_former_journals, 0U);
 }
 
 TEST(Simulation, OfTheStoreLosesNothing) {

@@ -1,5 +1,6 @@
 #include "tests/sim/simulation.h"
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 
@@ -69,6 +70,15 @@ void Simulation::boot() {
   }
   booted_before_ = true;
   if (life_->store().segments().format() == kCompactFormat) ++coverage_.starts_with_shared_images;
+  bool has_journal_page = false;
+  for (const auto& [id, queue] : life_->store().recovered().queues) {
+    for (const Page& page : queue.pages)
+      has_journal_page |= is_journal_segment(page.location.segment);
+  }
+  if (has_journal_page) ++coverage_.starts_with_journal_pages;
+  if (std::ranges::any_of(disk_.list().value(),
+                          [](const std::string& name) { return name.starts_with("segment-4"); }))
+    ++coverage_.starts_with_former_journals;
   crash_ = {};
   workload().open_queues();
 }

@@ -18,6 +18,8 @@ class Simulation {
     std::uint64_t shared_images = 0;
     std::uint64_t crashes_in_compaction = 0;
     std::uint64_t starts_with_shared_images = 0;
+    std::uint64_t starts_with_journal_pages = 0;
+    std::uint64_t starts_with_former_journals = 0;
   };
 
   // `selects`: see Plan.

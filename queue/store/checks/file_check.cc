@@ -156,7 +156,7 @@ void check_file(Disk& disk, const FileName& name, const FileCheck& check) {
   const auto size = (*file)->size();
   if (!size) return check.on_damage({text, 0, 0, size.error().what});
 
-  Contents contents(name.kind);
+  Contents contents(name.original().kind);
   RecordReader reader(**file, name, 0, *size, check.on_damage);
   std::uint64_t reported = 0;
   while (const auto record = reader.next()) {
@@ -180,7 +180,7 @@ void check_file(Disk& disk, const FileName& name, const FileCheck& check) {
 
   std::uint64_t begin = reader.sound_end();
   std::uint64_t end = *size;
-  const bool journal = name.kind == FileKind::kJournal;
+  const bool journal = name.original().kind == FileKind::kJournal;
   // Zeros behind the last record of a journal file are space that was allocated ahead.
   if (journal ? trim_zeros(**file, &begin, &end) : begin < end) {
     check.on_damage(

@@ -67,8 +67,8 @@ class Repair {
   DiskFailure read_back() const;
   DiskFailure save();
   DiskFailure set_aside();
-  // Whether the page needs a file that is damaged or missing.
-  bool is_damaged(const PageLocation& where);
+  // Whether the page needs a file that is damaged or missing, or a journal file.
+  bool must_move(const PageLocation& where);
   void report(std::uint64_t bytes) {
     done_ += bytes;
     if (progress_) progress_(std::min(done_, total_), total_);
@@ -177,17 +177,17 @@ DiskFailure Repair::read() {
     // Rather one flag too many.
     if (marks_lost) queue.delivered_up_to = std::max(queue.delivered_up_to, queue.last_seq);
     for (const Page& page : queue.pages) {
-      if (is_damaged(page.location)) total_ += page.location.bytes;
+      if (must_move(page.location)) total_ += page.location.bytes;
     }
   }
   return std::nullopt;
 }
 
-bool Repair::is_damaged(const PageLocation& where) {
+bool Repair::must_move(const PageLocation& where) {
   bool found = false;
   where.for_each_part([&](std::uint32_t segment, std::uint64_t) {
     const auto name = segments_.name_of(segment);
-    found |= !name || damaged_files_.contains(name->text());
+    found |= !name || name->kind == FileKind::kJournal || damaged_files_.contains(name->text());
   });
   return found;
 }
@@ -237,7 +237,7 @@ DiskFailure Repair::move_pages() {
   std::uint64_t bytes = 0;
   for (auto& [id, queue] : queues_) {
     for (Page& page : queue.pages) {
-      if (!is_damaged(page.location)) continue;
+      if (!must_move(page.location)) continue;
       bytes += page.location.total_bytes();
       pages.push_back(&page);
       queues.push_back(id);

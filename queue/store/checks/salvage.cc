@@ -34,18 +34,22 @@ class Salvage {
       std::sort(pages.begin(), pages.end(),
                 [](const Page* a, const Page* b) { return a->alive.first() < b->alive.first(); });
     }
-    std::sort(files_.begin(), files_.end(),
-              [](const FileName& a, const FileName& b) { return a.number < b.number; });
+    // A message in a former journal file is older than any copy of it.
+    std::ranges::sort(files_, {}, [](const FileName& file) {
+      return std::pair(!is_journal_segment(file.number), file.number);
+    });
   }
 
   std::map<StoreId, QueueState> run();
 
  private:
   using OnRecord = std::function<void(const FileName&, const RecordReader::Record&)>;
-  void read(FileKind kind, std::uint32_t first, const OnRecord& on_record);
+  using IsWanted = std::function<bool(const FileName&)>;
+  void read(const IsWanted& is_wanted, const OnRecord& on_record);
+  bool is_newer_than_state(const FileName& segment) const;
   void note(const FileName& file, const RecordReader::Record& record);
   bool is_told(const FileName& file, const QueueSeq& place) const;
-  void strike(const RecordReader::Record& record);
+  void strike(const FileName& file, const RecordReader::Record& record);
   void forget(const QueueSeq& place);
   void take(const FileName& file, const RecordReader::Record& record);
   void finish_page();
@@ -70,9 +74,14 @@ class Salvage {
   std::vector<std::uint64_t> seqs_;
 };
 
-void Salvage::read(FileKind kind, std::uint32_t first, const OnRecord& on_record) {
+bool Salvage::is_newer_than_state(const FileName& segment) const {
+  if (!is_journal_segment(segment.number)) return segment.number >= first_untold_;
+  return journal_first_ != 0 && segment.original().number >= journal_first_;
+}
+
+void Salvage::read(const IsWanted& is_wanted, const OnRecord& on_record) {
   for (const FileName& name : files_) {
-    if (name.kind != kind || name.number < first) continue;
+    if (!is_wanted(name)) continue;
     const auto file = disk_.open(name.text(), Disk::OpenMode::kRead);
     if (!file) continue;
     const auto size = (*file)->size();
@@ -92,7 +101,7 @@ std::optional<FileName> Salvage::find_segment(std::uint32_t number) const {
 bool Salvage::is_told(const FileName& file, const QueueSeq& place) const {
   const auto queue = told_.find(place.queue);
   if (queue == told_.end()) return false;
-  if (file.number < first_untold_) return true;
+  if (!is_newer_than_state(file)) return true;
   // A repair that was interrupted leaves a newer copy of a page.
   const auto& pages = queue->second;
   auto page = std::upper_bound(
@@ -105,7 +114,8 @@ bool Salvage::is_told(const FileName& file, const QueueSeq& place) const {
 }
 
 void Salvage::note(const FileName& file, const RecordReader::Record& record) {
-  if (record.type != RecordType::kMessage || !parse_message_record(record.payload, &message_)) {
+  if (record.type != RecordType::kMessage || !parse_message_record(record.payload, &message_) ||
+      !is_page_record(message_)) {
     return;
   }
   for (const MessageTarget& target : message_.targets) {
@@ -120,7 +130,7 @@ void Salvage::forget(const QueueSeq& place) {
   if (queue != segment_of_.end()) queue->second.erase(place.seq);
 }
 
-void Salvage::strike(const RecordReader::Record& record) {
+void Salvage::strike(const FileName& file, const RecordReader::Record& record) {
   const bool settles =
       record.type == RecordType::kSettle || record.type == RecordType::kSettleAhead;
   if (settles && parse_settles(record.payload, &settles_)) {
@@ -131,7 +141,9 @@ void Salvage::strike(const RecordReader::Record& record) {
     }
   }
   if (record.type == RecordType::kMessage && parse_message_record(record.payload, &message_)) {
-    for (const MessageTarget& target : message_.targets) forget(target.place);
+    if (file.kind == FileKind::kJournal) {
+      for (const MessageTarget& target : message_.targets) forget(target.place);
+    }
     for (const QueueSeq& settled : message_.settles) forget(settled);
   }
 }
@@ -155,24 +167,26 @@ void Salvage::finish_page() {
 
 void Salvage::take(const FileName& file, const RecordReader::Record& record) {
   if (record.type != RecordType::kMessage || !parse_message_record(record.payload, &message_) ||
-      message_.targets.size() != 1) {
-    return finish_page();
+      !is_page_record(message_)) {
+    return;
   }
   const auto restored = images_.restore(message_);
   const MessageRef message = restored ? *restored : nullptr;
   const QueueSeq place = message_.targets.front().place;
   const auto queue = segment_of_.find(place.queue);
-  if (message == nullptr || queue == segment_of_.end()) return finish_page();
+  if (message == nullptr) return finish_page();
+  if (queue == segment_of_.end()) return;
   const auto segment = queue->second.find(place.seq);
   if (segment == queue->second.end() || segment->second != file.number) return;
   const bool goes_on = !seqs_.empty() && place.queue == page_queue_ && place.seq > seqs_.back() &&
                        place.seq - seqs_.front() < kPageSeqsMax &&
                        file.number == page_.location.segment &&
-                       page_.location.total_bytes() < kPageBytes;
+                       page_.location.total_bytes() < kPageBytes &&
+                       record.offset - page_.location.offset < kPageBytes;
   if (!goes_on) {
     finish_page();
     page_queue_ = place.queue;
-    page_.location = {file.number, record.offset, 0};
+    page_.location = {.segment = file.number, .offset = record.offset, .queue = place.queue};
     page_.level = message_.priority;
   }
   seqs_.push_back(place.seq);
@@ -190,14 +204,17 @@ void Salvage::take(const FileName& file, const RecordReader::Record& record) {
 }
 
 std::map<StoreId, QueueState> Salvage::run() {
-  const std::uint32_t first = state_whole_ ? first_untold_ : 0;
-  read(FileKind::kSegment, first,
-       [this](const auto& file, const auto& record) { note(file, record); });
+  const auto may_have_pages = [this](const FileName& file) {
+    return file.kind == FileKind::kSegment && (!state_whole_ || is_newer_than_state(file));
+  };
+  const auto may_settle = [&](const FileName& file) {
+    if (file.kind == FileKind::kJournal) return file.number >= journal_first_;
+    return is_journal_segment(file.number) && may_have_pages(file);
+  };
+  read(may_have_pages, std::bind_front(&Salvage::note, this));
   if (segment_of_.empty()) return {};
-  read(FileKind::kJournal, journal_first_,
-       [this](const auto&, const auto& record) { strike(record); });
-  read(FileKind::kSegment, first,
-       [this](const auto& file, const auto& record) { take(file, record); });
+  read(may_settle, std::bind_front(&Salvage::strike, this));
+  read(may_have_pages, std::bind_front(&Salvage::take, this));
   finish_page();
   return std::move(found_);
 }

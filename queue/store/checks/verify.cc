@@ -25,6 +25,11 @@ bool by_place(const Damage& a, const Damage& b) {
   return std::tie(a.file, a.offset) < std::tie(b.file, b.offset);
 }
 
+// The number by which pages name the file; 0 if it cannot hold any.
+std::uint32_t segment_of(const FileName& name) {
+  return name.as_segment().value_or(FileName()).number;
+}
+
 class Verifier {
  public:
   Verifier(Disk& disk, const Progress& progress)
@@ -78,10 +83,10 @@ FileUse Verifier::use_of(const FileName& name) const {
   bool needed = false;
   switch (name.kind) {
     case FileKind::kJournal:
-      needed = name.number >= state_.state.journal_first;
-      return needed ? FileUse::kJournal : FileUse::kLeftOver;
+      if (name.number >= state_.state.journal_first) return FileUse::kJournal;
+      [[fallthrough]];  // A crash may have come before its rename.
     case FileKind::kSegment:
-      needed = all_segments_needed_ || needed_segments_.contains(name.number);
+      needed = all_segments_needed_ || needed_segments_.contains(segment_of(name));
       return needed ? FileUse::kSegment : FileUse::kLeftOver;
     case FileKind::kState:
       // A newer pair that is complete but damaged is not what a crash leaves.
@@ -102,7 +107,7 @@ void Verifier::check_state_files() {
       continue;
     }
     anything = true;
-    if (file.kind == FileKind::kSegment) segments.insert(file.number);
+    segments.insert(segment_of(file));
     journal_whole_ |= file.kind == FileKind::kJournal && file.number == 1 &&
                       disk_.open(file.text(), Disk::OpenMode::kRead).has_value();
   }
@@ -119,7 +124,8 @@ void Verifier::check_state_files() {
   }
   const bool known = state_.newest != 0;
   all_segments_needed_ = (state_.damaged || !known) && !journal_whole_;
-  result_.pages_unknown = all_segments_needed_ && !segments.empty();
+  result_.pages_unknown =
+      all_segments_needed_ && std::ranges::count(files_, FileKind::kSegment, &FileName::kind) > 0;
   copy_missing_ = known && copies[0] != copies[1];
   if (known && all_segments_needed_) {
     result_.damages.push_back(
@@ -168,7 +174,7 @@ void Verifier::index_pages() {
       end = std::max(end, page.location.offset + page.location.bytes);
       // Missing segments are known as damage; what they held was left out by recovery.
       const auto has_number = [&](const FileName& file) {
-        return file.kind == FileKind::kSegment && file.number == page.location.segment;
+        return segment_of(file) == page.location.segment;
       };
       if (std::any_of(files_.begin(), files_.end(), has_number)) continue;
       queues_[queue.queue].id = queue.queue;
@@ -178,9 +184,9 @@ void Verifier::index_pages() {
 }
 
 void Verifier::count_page_message(const FileName& name, const RecordReader::Record& record) {
-  const auto spans = pages_.find(name.number);
+  const auto spans = pages_.find(segment_of(name));
   if (spans == pages_.end() || record.type != RecordType::kMessage ||
-      !parse_message_record(record.payload, &message_)) {
+      !parse_message_record(record.payload, &message_) || !is_page_record(message_)) {
     return;
   }
   const MessageTarget& target = message_.targets.front();
@@ -188,11 +194,14 @@ void Verifier::count_page_message(const FileName& name, const RecordReader::Reco
       std::upper_bound(spans->second.begin(), spans->second.end(), record.offset,
                        [](std::uint64_t at, const PageSpan& span) { return at < span.begin; });
   if (behind == spans->second.begin()) return;
-  PageSpan& span = *std::prev(behind);
-  if (record.offset >= span.end || target.place.queue != span.queue->id ||
-      !span.page->alive.contains(target.place.seq)) {
-    return;
-  }
+  // The pages in a journal file can overlap.
+  const auto first = is_journal_segment(spans->first) ? spans->second.begin() : std::prev(behind);
+  const auto found = std::find_if(first, behind, [&](const PageSpan& span) {
+    return record.offset < span.end && target.place.queue == span.queue->id &&
+           span.page->alive.contains(target.place.seq);
+  });
+  if (found == behind) return;
+  PageSpan& span = *found;
   const auto message = images_.restore(message_);
   if (!message) return;
   ++span.found;
@@ -211,9 +220,9 @@ void Verifier::check_pages(const FileName& name) {
     result_.damages.push_back({text, begin, end - begin, std::move(what)});
   };
   const std::uint64_t size = size_of(name.text());
-  const std::uint64_t end = page_ends_[name.number];
+  const std::uint64_t end = page_ends_[segment_of(name)];
   if (size < end) add_unless_known(size, end, "the end of the file is missing");
-  for (const PageSpan& span : pages_[name.number]) {
+  for (const PageSpan& span : pages_[segment_of(name)]) {
     if (span.found >= span.page->count) continue;
     const std::uint64_t missing = span.page->count - span.found;
     span.queue->missing += missing;
@@ -275,13 +284,13 @@ void Verifier::check_files() {
       (is_harmless(file, damage) ? result_.harmless : result_.damages).push_back(damage);
     };
     check.on_bytes = [this](std::uint64_t bytes) { report(bytes); };
-    if (file.kind == FileKind::kSegment) {
+    if (file.kind != FileKind::kState) {
       check.on_record = [&](const RecordReader::Record& record) {
         count_page_message(file, record);
       };
     }
     check_file(disk_, file, check);
-    if (file.kind == FileKind::kSegment) check_pages(file);
+    if (file.kind != FileKind::kState) check_pages(file);
   }
 }
 

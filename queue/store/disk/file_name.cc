@@ -61,6 +61,17 @@ std::optional<FileName> FileName::parse(std::string_view text) {
   return std::nullopt;
 }
 
+std::optional<FileName> FileName::as_segment() const {
+  if (kind == FileKind::kSegment) return *this;
+  if (kind == FileKind::kState || number > UINT32_MAX - kJournalSegments) return std::nullopt;
+  return FileName{FileKind::kSegment, kJournalSegments + number, salt};
+}
+
+FileName FileName::original() const {
+  if (kind != FileKind::kSegment || !is_journal_segment(number)) return *this;
+  return {FileKind::kJournal, number - kJournalSegments, salt};
+}
+
 std::uint64_t draw_random() {
   thread_local std::random_device device;
   return std::uint64_t{device()} << 32 | device();

@@ -24,6 +24,32 @@ std::vector<LoadedMessage> to_loaded(std::vector<PageMessage> messages, const Pa
   return loaded;
 }
 
+// As Segments::write(), but it writes only the pages that the journal does not have already.
+DiskResult<std::vector<PageLocation>> store_pages(const StoreParts& parts,
+                                                  const std::vector<PageWrite>& pages,
+                                                  std::int64_t wall) {
+  std::vector<PageLocation> locations;
+  std::vector<PageWrite> to_write;
+  for (const PageWrite& page : pages) {
+    const auto file = page.hint ? parts.journal->find_file(page.hint->file) : std::nullopt;
+    const auto kept =
+        file ? parts.segments->keep_in_journal(page, file->name, file->bytes, wall) : std::nullopt;
+    locations.push_back(kept.value_or(PageLocation()));
+    if (!kept) to_write.push_back(page);
+  }
+  if (to_write.empty()) return locations;
+  auto written = parts.segments->write(to_write, wall);
+  if (!written) {
+    for (const PageLocation& where : locations) parts.segments->release(where);
+    return written;
+  }
+  auto next = written->begin();
+  for (PageLocation& where : locations) {
+    if (where.segment == 0) where = std::move(*next++);
+  }
+  return locations;
+}
+
 }  // namespace
 
 void PageJobs::page_out(QueueKey key, PageNumber number) {
@@ -44,6 +70,8 @@ void PageJobs::write_pages(std::int64_t wall, const std::function<void()>& then)
       bytes = 0;
     }
     bytes += page_bytes;
+    // On a nearly full disk, consumers free small files sooner.
+    if (!parts_.budget->is_short()) page.hint = index_.locate(page.queue, *page.run);
     segment.push_back(std::move(page));
   }
   write_segment(std::move(segment), wall, then);
@@ -55,7 +83,7 @@ void PageJobs::write_segment(std::vector<PageWrite> writes, std::int64_t wall,
   parts_.budget->count_page_write(1);
   parts_.worker->post(
       [this, pages = std::move(writes), wall, then, alive = std::weak_ptr<int>(alive_)] {
-        auto written = parts_.segments->write(pages, wall);
+        auto written = store_pages(parts_, pages, wall);
         parts_.post([this, pages, written = std::move(written), then, alive] {
           if (alive.expired()) return;
           pages_written(pages, written);
@@ -120,7 +148,7 @@ void PageJobs::recount(QueueKey key, const PageLocation& where,
 
 // Damage is reported when the queue loads the page.
 std::optional<std::vector<LoadedMessage>> PageJobs::read_now(const PageLocation& where) {
-  auto messages = parts_.segments->try_read(0, where, [](const Damage&) {});
+  auto messages = parts_.segments->try_read(where.queue, where, [](const Damage&) {});
   if (!messages) return std::nullopt;
   return to_loaded(std::move(*messages), where);
 }

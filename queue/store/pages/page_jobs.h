@@ -11,6 +11,7 @@
 
 #include "queue/paging/paged_messages.h"
 #include "queue/store/attached_queues.h"
+#include "queue/store/pages/journal_pages.h"
 #include "queue/store/store_parts.h"
 
 namespace leveret::queue::store {
@@ -34,6 +35,7 @@ class PageJobs final : public PageReader {
   void read_page(QueueKey key, const PageLocation& where, const OnRead& then);
   std::optional<std::vector<LoadedMessage>> read_now(const PageLocation& where) override;
 
+  JournalIndex& index() { return index_; }
   // write_pages() has something to do.
   bool has_pending() const { return !page_writes_.empty(); }
   // Gives the worker what page_out() has collected; then() runs on the loop after each file.
@@ -59,6 +61,7 @@ class PageJobs final : public PageReader {
 
   const StoreParts& parts_;
   AttachedQueues& queues_;
+  JournalIndex index_{parts_.journal->file_bytes()};
   std::vector<PageWrite> page_writes_;  // of this turn
   std::uint64_t jobs_ = 0;
   std::vector<PageLocation> gone_;

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "queue/store/pages/journal_pages.h"
 #include "queue/store/records/image_reader.h"
 #include "queue/store/records/record_batch.h"
 
@@ -147,6 +148,39 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
   return locations;
 }
 
+std::optional<PageLocation> Segments::keep_in_journal(const PageWrite& page, const FileName& file,
+                                                      std::uint64_t written,
+                                                      std::int64_t wall_minus_monotonic) {
+  if (!page.hint || format_limit() < kJournalPageFormat) return std::nullopt;
+  auto where = find_page(disk_, file, page.hint->begin, std::min(page.hint->end, written), page,
+                         wall_minus_monotonic);
+  if (!where) return std::nullopt;
+  adopt(file);
+  count_page(*where);
+  return where;
+}
+
+DiskResult<bool> Segments::take_over(const FileName& journal_file, bool is_damaged) {
+  const std::optional<FileName> name = journal_file.as_segment();
+  if (!name) return false;
+  const Lock lock(mutex_);
+  const auto at = segments_.find(name->number);
+  if (at == segments_.end() || at->second.name != journal_file) return false;
+  Segment& segment = at->second;
+  if (segment.pages == 0 && !segment.damaged) {
+    segments_.erase(at);
+    return false;
+  }
+  const std::uint64_t bytes = std::max(size_of(journal_file), segment.paged_bytes);
+  if (auto error = disk_.rename(journal_file.text(), name->text())) return *error;
+  segment.name = *name;
+  segment.bytes = bytes;
+  segment.damaged |= is_damaged;
+  segment.is_underused = 3 * segment.paged_bytes < 2 * bytes;
+  bytes_on_disk_ += bytes;
+  return true;
+}
+
 std::vector<PageMessage> Segments::read(StoreId queue, const PageLocation& where,
                                         const std::function<void(const Damage&)>& on_damage) {
   return *read(queue, where, on_damage, /*may_wait=*/false, nullptr);
@@ -178,6 +212,8 @@ std::optional<std::vector<PageMessage>> Segments::read(
   }
   auto file = disk_.open(name->text(), Disk::OpenMode::kRead);
   if (!file) {
+    // The worker may have renamed a journal file while a loop reads from it.
+    if (name_of(where.segment) != name) return read(queue, where, on_damage, may_wait, only);
     if (may_wait && file.error().used_up()) return std::nullopt;
     report(where.offset, where.bytes, file.error().what);
     return messages;
@@ -196,7 +232,7 @@ std::optional<std::vector<PageMessage>> Segments::read(
   std::uint32_t reported_segment = 0;
   while (const auto next = reader.next()) {
     if (next->type != RecordType::kMessage || !parse_message_record(next->payload, &record) ||
-        record.targets.size() != 1 || (queue != 0 && record.targets.front().place.queue != queue)) {
+        !is_page_record(record) || (queue != 0 && record.targets.front().place.queue != queue)) {
       continue;
     }
     const MessageTarget& target = record.targets.front();
@@ -268,7 +304,9 @@ std::vector<std::uint32_t> Segments::choose_sparse(const SegmentUse& use,
   for (auto& [number, segment] : segments_) {
     segment.vacated = false;
     const auto live = use.find(number);
-    if (number >= first_unknown || segment.damaged || live == use.end()) continue;
+    const bool is_unknown = is_journal_segment(number) ? segment.name.kind == FileKind::kJournal
+                                                       : number >= first_unknown;
+    if (is_unknown || segment.damaged || live == use.end()) continue;
     bytes += segment.bytes;
     // An image that many queues share must not excuse the waste in other files many times.
     allowed += kSparseFactor * std::min(live->second, segment.bytes);
@@ -285,6 +323,15 @@ std::vector<std::uint32_t> Segments::choose_sparse(const SegmentUse& use,
   return chosen;
 }
 
+std::vector<std::uint32_t> Segments::underused() {
+  const Lock lock(mutex_);
+  std::vector<std::uint32_t> found;
+  for (const auto& [number, segment] : segments_) {
+    if (segment.is_underused && !segment.damaged) found.push_back(number);
+  }
+  return found;
+}
+
 void Segments::vacate(std::uint32_t segment) {
   const Lock lock(mutex_);
   if (const auto at = segments_.find(segment); at != segments_.end()) at->second.vacated = true;
@@ -296,9 +343,13 @@ bool Segments::has_free_space(std::uint64_t bytes) {
 }
 
 void Segments::count_page(const PageLocation& where) {
-  where.for_each_part([this](std::uint32_t segment, std::uint64_t) {
+  if (is_journal_segment(where.segment)) had_format_4_ = true;
+  where.for_each_part([this](std::uint32_t segment, std::uint64_t bytes) {
     const Lock lock(mutex_);
-    if (const auto at = segments_.find(segment); at != segments_.end()) ++at->second.pages;
+    const auto at = segments_.find(segment);
+    if (at == segments_.end()) return;
+    ++at->second.pages;
+    at->second.paged_bytes += bytes;
   });
 }
 
@@ -314,7 +365,7 @@ DiskFailure Segments::remove_unneeded() {
   const Lock lock(mutex_);
   for (auto at = segments_.begin(); at != segments_.end();) {
     const Segment& segment = at->second;
-    if (segment.pages > 0) {
+    if (segment.pages > 0 || segment.name.kind == FileKind::kJournal) {
       ++at;
       continue;
     }
@@ -333,22 +384,32 @@ DiskFailure Segments::remove_unneeded() {
 
 void Segments::keep_unneeded() {
   const Lock lock(mutex_);
-  for (auto& [number, segment] : segments_) segment.damaged |= segment.pages == 0;
+  for (auto& [number, segment] : segments_)
+    segment.damaged |= segment.pages == 0 && segment.name.kind == FileKind::kSegment;
 }
 
 void Segments::add(const Segment& segment) {
   const Lock lock(mutex_);
   bytes_on_disk_ += segment.bytes;
   if (segment.format >= kCompactFormat) ++compact_files_;
-  if (segment.format >= kSharedBodyFormat) shares_bodies_ = true;
+  if (segment.format >= kSharedBodyFormat) had_format_4_ = true;
   segments_[segment.name.number] = segment;
 }
 
-void Segments::adopt(const FileName& name, std::uint32_t format) {
+std::uint64_t Segments::size_of(const FileName& name) {
   const auto file = disk_.open(name.text(), Disk::OpenMode::kRead);
   const auto size = file ? (*file)->size() : file.error();
-  add({name, size ? *size : 0, format});
-  next_number_ = std::max(next_number_, name.number + 1);
+  return size ? *size : 0;
+}
+
+void Segments::adopt(const FileName& name, std::uint32_t format) {
+  if (name.kind == FileKind::kSegment) {
+    add({name, size_of(name), format});
+    if (!is_journal_segment(name.number)) set_next_number(name.number + 1);
+  } else if (const auto segment = name.as_segment()) {
+    const Lock lock(mutex_);
+    segments_.try_emplace(segment->number, Segment{name});
+  }
 }
 
 bool Segments::adopt_page(const PageLocation& where) {

@@ -20,11 +20,19 @@
 
 namespace leveret::queue::store {
 
+// The bytes from `begin` to `end` of a journal file.
+struct JournalRange {
+  std::uint32_t file = 0;
+  std::uint64_t begin = 0;
+  std::uint64_t end = 0;
+};
+
 // A page on its way to the disk.
 struct PageWrite {
   StoreId queue = 0;
   PageNumber page = 0;
   std::shared_ptr<const std::vector<Entry>> run;
+  std::optional<JournalRange> hint = std::nullopt;  // where the journal may have it already
 };
 
 // A message as a page on the disk has it.
@@ -45,7 +53,8 @@ using SegmentUse = std::map<std::uint32_t, std::uint64_t>;
 
 // The files that hold pages. A file is written once, and removed when no page needs it
 // and no saved state speaks of it. A large message that is in a file already is not written again:
-// its page refers to that record, and so needs that file too.
+// its page refers to that record, and so needs that file too. A page may also lie in a journal
+// file, which becomes a segment when the journal retires it; see journal_pages.h.
 //
 // Home: the worker. Any thread may read a page that has not been released.
 class Segments {
@@ -58,6 +67,16 @@ class Segments {
   // `wall_minus_monotonic`: added to the entries' times. After a failure nothing is left behind.
   DiskResult<std::vector<PageLocation>> write(const std::vector<PageWrite>& pages,
                                               std::int64_t wall_minus_monotonic);
+  // Makes a page of the journal's own records, if the page's hint leads to them. `written`: how
+  // many
+  // bytes of that file are complete. The page is durable with the journal's next sync.
+  std::optional<PageLocation> keep_in_journal(const PageWrite& page, const FileName& file,
+                                              std::uint64_t written,
+                                              std::int64_t wall_minus_monotonic);
+  // Call it for a journal file that no saved state replays. If pages need the file, it is renamed
+  // to a segment. Otherwise the result is false, and the caller removes it.
+  DiskResult<bool> take_over(const FileName& journal_file, bool is_damaged);
+
   // What of the page is sound, in order. What is not is reported, and the page's file is kept for
   // good. `queue`: 0 to take any.
   std::vector<PageMessage> read(StoreId queue, const PageLocation& where,
@@ -79,6 +98,9 @@ class Segments {
   // from `first_unknown` on are newer than `use`, and do not count.
   std::vector<std::uint32_t> choose_sparse(const SegmentUse& use, std::uint32_t first_unknown,
                                            std::uint64_t slack_bytes);
+  // The former journal files of which pages have never filled two thirds. They are always worth
+  // compacting, which only makes up for the copy that their pages were spared.
+  std::vector<std::uint32_t> underused();
   // New pages will not refer to this file. An image that is copied out of it stays shared.
   void vacate(std::uint32_t segment);
   bool has_free_space(std::uint64_t bytes);
@@ -90,7 +112,7 @@ class Segments {
   // They are set aside instead, now and when remove_unneeded() is called next.
   void keep_unneeded();
 
-  // Recovery: a file that was found, and a page in it that the state speaks of.
+  // Recovery: a segment or journal file that was found, and a page in it that the state speaks of.
   // `format`: that of the state.
   void adopt(const FileName& name, std::uint32_t format = kFirstFormat);
   bool adopt_page(const PageLocation& where);
@@ -103,23 +125,26 @@ class Segments {
   std::uint64_t bytes_on_disk() const { return bytes_on_disk_; }
   // The format version that the present files may need, and the newest one that may be written.
   std::uint32_t format() const {
-    if (shares_bodies_) return kSharedBodyFormat;
+    if (had_format_4_) return kSharedBodyFormat;
     return compact_files_ > 0 ? kCompactFormat : kFirstFormat;
   }
   std::uint32_t format_limit() const { return std::max(format(), disk_.format_limit()); }
 
  private:
   struct Segment {
-    FileName name;
-    std::uint64_t bytes = 0;
+    FileName name;            // that of a journal file until take_over()
+    std::uint64_t bytes = 0;  // 0 until then
     std::uint32_t format = kFirstFormat;
-    std::uint32_t pages = 0;  // that need it
+    std::uint32_t pages = 0;        // that need it
+    std::uint64_t paged_bytes = 0;  // of all pages that it has had
+    bool is_underused = false;
     bool damaged = false;
     bool vacated = false;
     std::map<std::uint32_t, BodyRecord> copies = {};  // Where its images have gone, by offset.
   };
 
   void add(const Segment& segment);
+  std::uint64_t size_of(const FileName& name);
   // The size from which a body is shared, for a file with these pages.
   std::uint64_t least_shared_bytes(const std::vector<PageWrite>& pages);
   void count_page(const PageLocation& where);
@@ -141,7 +166,7 @@ class Segments {
   std::uint64_t references_written_ = 0;
   std::atomic<std::uint64_t> bytes_on_disk_{0};
   std::atomic<std::uint32_t> compact_files_{0};  // those of kCompactFormat
-  std::atomic<bool> shares_bodies_{false};       // a file has had kSharedBodyFormat
+  std::atomic<bool> had_format_4_{false};        // for shared bodies, or a page in the journal
 };
 
 }  // namespace leveret::queue::store

@@ -9,7 +9,9 @@ namespace leveret::queue::store {
 
 MessageRef restore_from_segment(const MessageRecord& record, const FileName& file,
                                 std::uint64_t offset) {
-  if (offset > UINT32_MAX) return restore_message(record);
+  // A reference would keep a whole journal file for one message.
+  if (offset > UINT32_MAX || file.original().kind == FileKind::kJournal)
+    return restore_message(record);
   MessageRef message =
       restore_message(record, file.salt ^ (std::uint64_t{file.number} << 32 | offset));
   if (message && message->body_owner().paged_at().place.segment == 0) {

@@ -66,6 +66,10 @@ struct MessageRecord {
   std::vector<QueueSeq> settles;  // messages that this one takes the place of
   std::string_view image;         // Message::image(), without what `info.shared` has
 };
+// Whether the record can belong to a page. In a journal file, each seq has one such record at most.
+inline bool is_page_record(const MessageRecord& record) {
+  return record.targets.size() == 1 && !record.info.rewritten;
+}
 // False: not such a payload.
 bool parse_message_record(std::string_view payload, MessageRecord* record);
 // Null: the image is none. `source`: see Message::restore().

@@ -65,6 +65,8 @@ inline constexpr std::uint32_t kCompactFormat = 2;  // adds shared images and li
 inline constexpr std::uint32_t kTrailerFormat = 3;  // adds Message::trailer()
 // Adds shared bodies, returns of messages in pages, and the offset of the clock.
 inline constexpr std::uint32_t kSharedBodyFormat = 4;
+// Also adds pages that lie in journal files.
+inline constexpr std::uint32_t kJournalPageFormat = kSharedBodyFormat;
 // Also keeps older releases from definitions with rules that they would ignore or drop.
 inline constexpr std::uint32_t kRuleFormat = kSharedBodyFormat;
 // The newest that this release reads.

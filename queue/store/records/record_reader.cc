@@ -93,7 +93,7 @@ std::uint64_t RecordReader::find_header(std::uint64_t from, bool* all_zero) {
       offset += sizeof(kZeros) - kRecordHeaderBytes;
       continue;
     }
-    if (decode_record_header(at(offset), name_, offset, &header)) return offset;
+    if (decode_record_header(at(offset), original_name_, offset, &header)) return offset;
     if (std::memcmp(at(offset), kZeros, kRecordAlignment) != 0) *all_zero = false;
     offset += kRecordAlignment;
   }
@@ -104,7 +104,7 @@ std::optional<RecordReader::Record> RecordReader::next() {
   while (offset_ + kRecordHeaderBytes <= end_) {
     RecordHeader header;
     if (!fill(offset_, kRecordHeaderBytes)) break;
-    if (!decode_record_header(at(offset_), name_, offset_, &header)) {
+    if (!decode_record_header(at(offset_), original_name_, offset_, &header)) {
       bool all_zero = false;
       const std::uint64_t found = find_header(offset_, &all_zero);
       if (found == end_ && all_zero) {

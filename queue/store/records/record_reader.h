@@ -61,6 +61,7 @@ class RecordReader {
 
   File& file_;
   const FileName name_;
+  const FileName original_name_ = name_.original();
   const std::uint64_t end_;
   std::function<void(const Damage&)> on_damage_;
   std::unique_ptr<char[]> window_;  // of the file; a string would be zeroed before each read

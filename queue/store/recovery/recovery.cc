@@ -124,9 +124,7 @@ void Recovery::load(const std::vector<FileName>& files) {
   result_.clock = loaded.state.clock;
   result_.state_number = loaded.newest;
   journal_first_ = loaded.state.journal_first;
-  for (const FileName& file : files) {
-    if (file.kind == FileKind::kSegment) segments_.adopt(file, loaded.state.format);
-  }
+  for (const FileName& file : files) segments_.adopt(file, loaded.state.format);
   if (loaded.state.format >= kTrailerFormat) result_.journal_format = loaded.state.format;
   segments_.set_next_number(loaded.state.next_segment);
   std::set<std::uint32_t> missing;
@@ -399,7 +397,8 @@ void Recovery::take_spares_from_journal() {
   for (const auto& [id, queue] : queues_) {
     for (std::size_t i = 0; i < queue.pages.size() && budget > 0; ++i) {
       const Page& page = queue.pages[i];
-      if (!queue.in_journal[i] || page.count == 0) continue;
+      if (!queue.in_journal[i] || page.count == 0 || is_journal_segment(page.location.segment))
+        continue;
       budget -= std::min(budget, page.location.total_bytes());
       find_unreadable(segments_, id, page, std::bind_front(&Recovery::note, this), &lost);
     }
@@ -510,8 +509,11 @@ DiskFailure Recovery::clean_up(const std::vector<FileName>& files) {
     const bool journal = file.kind == FileKind::kJournal;
     const bool state = file.kind == FileKind::kState;
     if ((journal && file.number < journal_first_) || (state && file.number != state_number_)) {
+      const DiskResult<bool> is_taken = segments_.take_over(file, /*is_damaged=*/false);
+      if (is_taken && *is_taken) continue;
       const std::string name = file.text();
-      if (auto error = unless_lost(disk_, name, disk_.remove(name))) return error;
+      if (auto error = unless_lost(disk_, name, is_taken ? disk_.remove(name) : is_taken.error()))
+        return error;
     }
   }
   return segments_.remove_unneeded();

@@ -18,6 +18,16 @@ std::string staged_name(const std::string& name) {
   return std::string(kStagedPrefix) + name;
 }
 
+// The name that the source may give a draft of a stream or a journal file.
+std::optional<std::string> later_name_of(const std::string& name) {
+  if (const auto draft = queue::stream::Segment::named(name); draft && name.ends_with(".new"))
+    return draft->log_file();
+  const auto file = queue::store::FileName::parse(name);
+  const auto segment = file ? file->as_segment() : std::nullopt;
+  if (!segment || segment == file) return std::nullopt;
+  return segment->text();
+}
+
 }  // namespace
 
 Staging::Staging(Disk& disk, std::uint64_t block_bytes, const std::vector<std::string>& names,
@@ -52,11 +62,11 @@ void Staging::take(const Block& block) {
   if (block.status == Block::Status::kGone) {
     remove_if_exists(disk_, staged_name(name));
     if (discards_ && !done_.contains(name)) remove_if_exists(disk_, name);
-    // A draft segment is gone because the source has renamed it. The rename entry will find no file
-    // here, so the segment is fetched under its new name.
-    if (const auto draft = queue::stream::Segment::named(name);
-        draft && name.ends_with(".new") && !done_.contains(draft->log_file()))
-      wanted_.push_back(draft->log_file());
+    // The source may have renamed the file. The rename entry will find no file here, so it is
+    // fetched
+    // under its new name.
+    if (const auto later = later_name_of(name); later && !done_.contains(*later))
+      wanted_.push_back(*later);
     return end_file();
   }
   const bool same = block.status == Block::Status::kSame;

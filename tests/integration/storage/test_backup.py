@@ -150,7 +150,7 @@ def test_a_backup_under_load_has_all_that_was_confirmed_before_it(start_daemon, 
     for queue, arguments in QUEUES.items():
         channel.queue(queue, durable=True, arguments=arguments)
     publish(channel, channel.queue("deep", durable=True), range(200), size=20000)
-    eventually(lambda: list(daemon.data.glob("segment-*")))
+    eventually(lambda: Api(daemon)("GET", "queues/%2F/deep").get("messages_paged_out"))
     Api(daemon).add_user("app")
     confirmed, done = [], threading.Event()
 

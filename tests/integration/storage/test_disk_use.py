@@ -1,5 +1,6 @@
 """The size of the page files follows the messages that remain."""
 import contextlib
+from pathlib import Path
 
 import pytest
 from management import QUICK_HASHES, eventually
@@ -44,7 +45,8 @@ def kill_and_start(daemon):
 def test_a_few_unacked_messages_do_not_keep_the_files_of_a_backlog(daemon, connect):
     channel = connect(daemon.address).channel()
     channel.queue("q", durable=True)
-    bodies = fan_out(channel, ["q"], 2000)
+    # With a second queue, the pages are in segments at once.
+    bodies = fan_out(channel, ["q", channel.queue("twin", durable=True, arguments={"x-max-length": 1})], 2000)
     eventually(lambda: page_bytes(daemon) > 24 * MIB)
     channel.call("basic.qos", prefetch_count=200)
     channel.consume("q")
@@ -56,6 +58,27 @@ def test_a_few_unacked_messages_do_not_keep_the_files_of_a_backlog(daemon, conne
     eventually(lambda: page_bytes(daemon) < 22 * MIB)
     kill_and_start(daemon)
     assert connect(daemon.address).channel().bodies("q") == bodies[::25]
+
+
+def test_a_backlog_is_written_once_and_its_journal_files_are_compacted(daemon, connect):
+    channel = connect(daemon.address).channel()
+    bodies = fan_out(channel, [channel.queue("q", durable=True)], 6000)
+    written = int(Path(f"/proc/{daemon.process.pid}/io").read_text().partition("wchar:")[2].split()[0])
+    assert written < 1.4 * len(bodies) * BODY_BYTES
+    # The first messages stay in memory, and keep the journal's files until they are consumed.
+    channel.call("basic.qos", prefetch_count=500)
+    channel.consume("q")
+    for i, body in enumerate(bodies):
+        delivery = channel.delivery()
+        assert delivery.body.decode() == body
+        if i % 25 or i < 1000:
+            channel.ack(delivery.delivery_tag)
+        if i == 1000:
+            eventually(lambda: list(daemon.data.glob("segment-4*")))
+    channel.sync()
+    eventually(lambda: page_bytes(daemon) < 32 * MIB)
+    kill_and_start(daemon)
+    assert connect(daemon.address).channel().bodies("q") == bodies[1000::25]
 
 
 def test_queues_on_different_loops_share_their_large_bodies(daemon, connect):

@@ -37,12 +37,12 @@ def reported_as_lost(api):
     return {it["name"] for it in api("GET", "attention") if it["trouble"] == "lost_and_found"}
 
 
-def send_backlog(daemon, channel):
+def send_backlog(daemon, channel, **headers):
     """Fills the queue q until it has pages. Returns the bodies."""
     bodies = [f"{i:03}".encode() * (20_000 + i * i) for i in range(60)]
     for body in bodies:
-        send(channel, "q", body, headers={"x-deduplication-header": body[:300].decode()})
-    eventually(lambda: list(daemon.data.glob("segment-*")))
+        send(channel, "q", body, headers={"x-deduplication-header": body[:300].decode(), **headers})
+    eventually(lambda: Api(daemon)("GET", "queues/%2F/q").get("messages_paged_out"))
     return bodies
 
 
@@ -65,7 +65,9 @@ def test_a_paged_queue_knows_its_bytes_and_values_after_restarts(daemon, confirm
 def test_a_start_takes_from_the_pages_what_the_journal_has_lost(daemon, confirming):
     channel = confirming()
     channel.queue("q", durable=True)
-    bodies = send_backlog(daemon, channel)
+    # Messages that share their journal record with another queue are copied to their pages.
+    bodies = send_backlog(daemon, channel, BCC=[channel.queue("twin", durable=True, arguments={"x-max-length": 1})])
+    eventually(lambda: list(daemon.data.glob("segment-*")))
     daemon.stop()
     segment = min(daemon.data.glob("segment-*")).read_bytes()
     paged = next(body for body in bodies if body in segment)

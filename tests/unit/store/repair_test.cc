@@ -181,6 +181,7 @@ TEST_F(RepairStore, WithoutAnyStatePagesAreFoundInTheirSegments) {
 
 TEST_F(RepairStore, MessageThatAPageHasLostIsTakenFromTheJournalIfThatHasIt) {
   FakeDisk fresh;
+  fresh.set_format_limit(kTrailerFormat);  // Pages are then always copies.
   {
     SmallBroker broker(fresh, {64 * 1024, 512 * 1024, {2 * 1024, 1024}});
     broker.declare(kPlain);
@@ -208,6 +209,7 @@ TEST_F(RepairStore, MessageThatAPageHasLostIsTakenFromTheJournalIfThatHasIt) {
 
 TEST_F(RepairStore, MessageThatTheJournalHasLostIsTakenFromAPageIfThatHasIt) {
   FakeDisk fresh;
+  fresh.set_format_limit(kTrailerFormat);  // Pages are then always copies.
   {
     SmallBroker broker(fresh, {64 * 1024, 512 * 1024, {2 * 1024, 1024}});
     broker.declare(kPlain);

@@ -31,7 +31,13 @@ class Source {
     const std::vector<std::string> names = list_replicated(disk);
     const std::string name = names.empty() ? "" : names[below(random_, names.size())];
     const std::uint64_t what = name.empty() ? 0 : below(random_, 12);
-    if (what < 2) {
+    using queue::store::FileName;
+    if (what == 7) {
+      const FileName journal{.number = static_cast<std::uint32_t>(++drafts_)};
+      must(tapped_->open(journal.text(), Disk::OpenMode::kCreate));
+    } else if (what == 2 && name.starts_with("journal-")) {
+      must(tapped_->rename(name, FileName::parse(name).value().as_segment().value().text()));
+    } else if (what < 2) {
       const queue::stream::Segment draft{1, ++drafts_};
       static_cast<void>(tapped_->open(what == 0 ? "stream-1.positions.new" : draft.file(".new"),
                                       Disk::OpenMode::kCreate));
