@@ -22,6 +22,10 @@ namespace {
 // What a pipe takes at once, without the lines of others in between.
 constexpr std::size_t kPiece = 4096;
 constexpr std::chrono::milliseconds kWriteRetry{1000};
+// Waking the thread costs far more than a line. So after a burst of this many writes, a busy log is
+// written once per interval.
+constexpr int kWriteBurst = 200;
+constexpr std::chrono::milliseconds kWriteInterval{10};
 
 std::string describe_errno(int error) {
   return std::generic_category().message(error);
@@ -140,8 +144,12 @@ void LogSink::await_work(std::chrono::steady_clock::time_point until, bool for_l
 }
 
 void LogSink::run() {
+  std::chrono::steady_clock::time_point write_at;
   while (true) {
     await_work(std::chrono::steady_clock::time_point::max(), /*for_lines=*/true);
+    write_at = std::max(write_at + kWriteInterval,
+                        std::chrono::steady_clock::now() - kWriteBurst * kWriteInterval);
+    std::this_thread::sleep_until(write_at);
     Lock lock(mutex_);
     if (waiting_.empty() && ending_) return;
     const std::string text = std::exchange(waiting_, {});
