@@ -69,17 +69,23 @@ void ClientContext::open_vhost(const std::string& vhost, std::string client_name
                             .inner = connection_.kind() != ConnectionKind::kClient,
                             .listed = connection_.kind() != ConnectionKind::kRequest,
                             .sole_id = std::move(sole_id)};
-  ask_control<Connections::Answer>(
-      connection_,
-      [info](Control& control, const Reply<Connections::Answer>& reply) {
-        reply(control.loop, control.connections.open(info));
-      },
-      [this, then = std::move(then)](const Connections::Answer& answer) {
-        if (answer.error) return then(answer.error);
-        user_channels_ = answer.user_channels;
-        connection_.mark_open();
-        then(std::nullopt);
-      });
+  using Answer = ConnectionLimits::Answer;
+  const auto answered = [this, then = std::move(then)](const Answer& answer) {
+    if (answer.error) return then(answer.error);
+    user_channels_ = answer.user_channels;
+    connection_.mark_open();
+    then(std::nullopt);
+  };
+  auto& shared = loop.loops().control().part<Control>();
+  if (const auto answer = info.inner ? std::nullopt : shared.connection_limits.try_admit(info)) {
+    shared.loop.post_without_waking([&shared, info](Loop&) { shared.connections.add(info); });
+    // The caller is in the middle of a request.
+    return connection_.pause_for(0, std::bind_front(answered, *answer));
+  }
+  const auto question = [info](Control& control, const Reply<Answer>& reply) {
+    reply(control.loop, control.connections.open(info));
+  };
+  ask_control<Answer>(connection_, question, answered);
 }
 
 bool ClientContext::find_vhost(const std::string& vhost) {
@@ -159,6 +165,7 @@ void ClientContext::declare_queue(QueueDeclaration wanted, bool with_counts,
   wanted.loop = connection_.loop().index();
   wanted.name = strip_line_ends(wanted.name);
   wanted.durable = wanted.durable && !wanted.exclusive;
+  may_own_queues_ |= wanted.exclusive;
   if (wanted.name.starts_with(kReplyTo)) return declare_reply_address(wanted.name, std::move(then));
   if (!wanted.passive) {
     if (wanted.name.starts_with("amq."))

@@ -77,6 +77,8 @@ class ClientContext {
   AccessCheck access() const {
     return {*rights_, user(), vhost_->name, shovel_queue_ ? *shovel_queue_ : std::string_view()};
   }
+  // declare_queue() was asked for an exclusive queue.
+  bool may_own_queues() const { return may_own_queues_; }
   PublishThrottle& throttle() { return throttle_; }
   const PublishThrottle& throttle() const { return throttle_; }
 
@@ -177,6 +179,7 @@ class ClientContext {
   bool may_impersonate_ = false;
   bool stores_transient_ = false;
   bool is_link_ = false;
+  bool may_own_queues_ = false;
   bool takes_trailers_ = false;
   std::unique_ptr<std::string> shovel_queue_;
   // The name for the next server-named queue. It is kept while the auth service is asked about it.

@@ -91,11 +91,25 @@ void Connection::close_gracefully(const std::function<void()>& then) {
   // On a full disk other loops answer only when somebody frees space, which may never happen.
   if (!journal_of(*loop_).write() || store_is_full(*loop_)) loops.clear();
   fence_returned(loops, [this, then] {
+    if (kind_ == ConnectionKind::kClient && !client_.may_own_queues())
+      return close_without_waiting(then);
     const auto question = [id = id_](Control& control, const Reply<Done>& reply) {
       close_connection(control, id, reply);
     };
     ask_control<Done>(*this, question, [then](Done) { then(); });
   });
+}
+
+// The control loop has nothing to delete, and hears of the close before any later question.
+void Connection::close_without_waiting(const std::function<void()>& then) {
+  hold_input(Pause::kAnswer);
+  // This mail leaves with all that the connection has sent to other loops.
+  loop_->send(loop_->index(), Task([id = id_, then](Loop& here) {
+                here.loops().control().post_without_waking([id](Loop& control) {
+                  close_connection(control.part<Control>(), id, [](Loop&, Done) {});
+                });
+                take_answer(here, id, then);
+              }));
 }
 
 void Connection::finish() {

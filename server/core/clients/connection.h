@@ -263,6 +263,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const MonotonicMs created_at_ = loop_->now();
 
  private:
+  void close_without_waiting(const std::function<void()>& then);
   // Runs then() and goes on with the input. False: that connection waits for no answer any more.
   static bool take_answer(Loop& loop, ConnectionId id, const std::function<void()>& then,
                           Pause ended = Pause::kAnswer);

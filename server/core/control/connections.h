@@ -1,9 +1,6 @@
 #pragma once
 
-#include <atomic>
 #include <cstddef>
-#include <cstdint>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -11,14 +8,14 @@
 #include <utility>
 #include <vector>
 
-#include "config/model/catalog.h"
+#include "server/core/control/connection_limits.h"
 #include "server/core/control/queues/queue_homes.h"
 #include "server/core/control/requests.h"
 #include "server/core/control/vhost.h"
 
 namespace leveret::server {
 
-// The connections that have opened a vhost, and the limits on their number.
+// The connections that have opened a vhost.
 //
 // Home loop: control.
 class Connections {
@@ -28,19 +25,14 @@ class Connections {
     std::set<std::string> exclusive_queues;
     QueueHomes::Declarer declarer;
   };
-  struct Answer {
-    ErrorResult error;  // the refusal
-    // How many channels the user has open, for its sessions to count.
-    std::shared_ptr<std::atomic<std::int64_t>> user_channels;
-  };
 
-  Connections(Loop& loop, const Vhosts& vhosts) : loop_(loop), vhosts_(vhosts) {}
+  Connections(Loop& loop, const Vhosts& vhosts, ConnectionLimits& limits)
+      : loop_(loop), vhosts_(vhosts), limits_(limits) {}
 
-  // `connection_max`: of the whole broker; 0: no limit.
-  void set_limits(std::uint32_t connection_max, config::Keyed<config::UserDefinition> users);
-  // Counts the connection against the limits, or refuses it. A sole_id that is in use gives
-  // kResourceLocked.
-  Answer open(const ConnectionInfo& info);
+  // Counts the connection against the limits and adds it, or refuses it.
+  ConnectionLimits::Answer open(const ConnectionInfo& info);
+  // REQUIRES: the limits have admitted it, or it is one of the broker's own.
+  void add(const ConnectionInfo& info);
   // Empty, or null: it is not open.
   std::optional<Connection> take(ConnectionId id);
   Connection* find(ConnectionId id);
@@ -52,22 +44,12 @@ class Connections {
   const ByName& by_name() const { return by_name_; }
 
  private:
-  struct UserCounts {
-    std::size_t connections = 0;
-    std::shared_ptr<std::atomic<std::int64_t>> channels =
-        std::make_shared<std::atomic<std::int64_t>>(0);
-  };
-
   Loop& loop_;
   const Vhosts& vhosts_;
+  ConnectionLimits& limits_;
   std::unordered_map<ConnectionId, Connection> connections_;
   ByName by_name_;
-  std::set<std::pair<std::string, std::string>> sole_ids_;  // vhost and ConnectionInfo::sole_id
-  std::unordered_map<std::string, UserCounts> user_counts_;
-  config::Keyed<config::UserDefinition> users_;
-  std::uint32_t connection_max_ = 0;
   std::size_t inner_ = 0;
-  std::unordered_map<std::string, std::size_t> vhost_counts_;
 };
 
 }  // namespace leveret::server

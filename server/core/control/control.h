@@ -57,7 +57,8 @@ struct Control {
 
   Loop& loop;
   Vhosts vhosts{loop};
-  Connections connections{loop, vhosts};
+  ConnectionLimits connection_limits;  // Other loops may use this member.
+  Connections connections{loop, vhosts, connection_limits};
   QueueHomes homes;
   Turn turn;
   Policies policies;

@@ -138,7 +138,7 @@ void Registry::publish_all() {
 
 void Registry::publish(const config::Catalog& catalog, const config::Catalog& orphans) {
   const auto before = in_force();
-  control_.connections.set_limits(configuration_.settings.limits.connection_max, catalog.users);
+  control_.connection_limits.set(configuration_.settings.limits.connection_max, catalog);
   orphans_.set(orphans);
   in_force_.set(catalog);
   emit_catalog_events(control_.turn, *before, catalog);

@@ -187,9 +187,14 @@ void Loop::flush_outboxes() {
 }
 
 void Loop::post(Task task) {
+  post_without_waking(std::move(task));
+  wake();
+}
+
+void Loop::post_without_waking(Task task) {
   std::vector<Mail> mails;
   mails.emplace_back(std::move(task));
-  deliver(std::move(mails));
+  mailbox_.push(std::move(mails));
 }
 
 void Loop::wake() {

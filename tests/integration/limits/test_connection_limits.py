@@ -47,6 +47,21 @@ def test_a_user_has_no_more_connections_than_it_may(start_daemon, connect, as_li
     as_limited(daemon).check()
 
 
+def test_logins_on_several_loops_share_a_limit_and_a_close_frees_its_place_at_once(start_daemon, as_limited):
+    daemon = start_daemon(user_limit("max_connections: 3"))
+    for _ in range(20):
+        clients = [as_limited(daemon, until="open-sent") for _ in range(7)]
+        admitted = [client for client in clients
+                    if client.wait(0, "connection.open-ok", "connection.close").name == "connection.open-ok"]
+        assert len(admitted) == 3
+        waiting = as_limited(daemon, until="tune-ok")
+        admitted.pop().close()
+        waiting.method(0, "connection.open", virtual_host="/")
+        waiting.wait(0, "connection.open-ok")
+        for client in [*admitted, waiting]:
+            client.close()
+
+
 def test_zero_connections_keep_a_user_out(start_daemon, connect, as_limited):
     daemon = start_daemon(user_limit("max_connections: 0"))
     refused(as_limited, daemon, user_full(0))
