@@ -41,7 +41,7 @@ Relay::Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls)
 void Relay::accept(Service service, std::unique_ptr<Transport> client) {
   loop_.assert_home();
   const ConnectionId id(++last_id_);
-  client->socket().watch(loop_, [this, id](Socket::Ready) { serve(id); });
+  watch(id, client->socket(), Direction::kToLeader);
   Pair& pair = pairs_.emplace(id, Pair{service, std::move(client)}).first->second;
   set_deadline(id, pair, loop_.now() + kGreetingMs);
 }
@@ -60,7 +60,23 @@ void Relay::set_leader(const std::string& address) {
   }
 }
 
-// Both sockets of a pair are watched under its id. An event on either one serves both directions.
+// While a pair is open, an event concerns only one direction. Its end concerns both.
+void Relay::watch(ConnectionId id, Socket& socket, Direction of_input) {
+  socket.watch(loop_, [this, id, of_input](Socket::Ready what) {
+    const auto at = pairs_.find(id);
+    if (at != pairs_.end() && at->second.phase == Pair::Phase::kSplicing) {
+      Pair& pair = at->second;
+      const bool is_to_leader =
+          (of_input == Direction::kToLeader) == (what == Socket::Ready::kInput);
+      const CopyResult copied = is_to_leader
+                                    ? copy_bytes(*pair.client, pair.to_leader, *pair.leader)
+                                    : copy_bytes(*pair.leader, pair.to_client, *pair.client);
+      if (copied == CopyResult::kOpen) return;
+    }
+    serve(id);
+  });
+}
+
 void Relay::serve(ConnectionId id) {
   const auto at = pairs_.find(id);
   if (at == pairs_.end()) return;
@@ -106,7 +122,7 @@ void Relay::dial_waiting() {
       dial_at_ = loop_.now() + kRelayPollMs;
       return;
     }
-    pair.leader->socket().watch(loop_, [this, id](Socket::Ready) { serve(id); });
+    watch(id, pair.leader->socket(), Direction::kToClient);
     waiting_.erase(id);
     dialing_.insert(id);
     pair.phase = Pair::Phase::kDialing;
@@ -156,12 +172,18 @@ bool Relay::splice(ConnectionId id, Pair& pair) {
 }
 
 Relay::CopyResult Relay::copy_bytes(Transport& from, OutputQueue& queue, Transport& to) {
+  bool is_drained = false;
   for (int i = 0; i < kRelayReadsMax; ++i) {
     const Transport::Status written =
         queue.empty() ? Transport::Status::kMore : to.write(queue).status;
     if (written != Transport::Status::kMore)
       return written == Transport::Status::kWait ? CopyResult::kOpen : CopyResult::kTargetEnded;
+    if (is_drained) {
+      queue.release();
+      return CopyResult::kOpen;
+    }
     const Transport::Result read = read_for_relay(queue, from);
+    is_drained = read.status == Transport::Status::kWait;
     if (read.bytes == 0)
       return read.status == Transport::Status::kWait ? CopyResult::kOpen : CopyResult::kSourceEnded;
   }

@@ -57,6 +57,10 @@ class Relay {
   };
   enum class CopyResult : std::uint8_t { kOpen, kSourceEnded, kTargetEnded };
 
+  enum class Direction : std::uint8_t { kToLeader, kToClient };
+
+  // `of_input`: where the socket's input goes.
+  void watch(ConnectionId id, Socket& socket, Direction of_input);
   void serve(ConnectionId id);
   // These return false if the pair cannot stay in its phase.
   bool greet(ConnectionId id, Pair& pair);

@@ -14,6 +14,7 @@ namespace {
 
 // Plain text and records of this size stay in the processor's cache together.
 constexpr std::size_t kTlsBatch = 128 * 1024;
+constexpr std::size_t kTlsSmallInput = 4096;
 
 // A BIO that appends to a Buffer.
 BIO* new_buffer_bio(Buffer* buffer) {
@@ -100,6 +101,12 @@ Transport::Result TlsTransport::read(char* into, std::size_t room) {
     if (SSL_read_ex(ssl_, into + result.bytes, room - result.bytes, &bytes) != 1)
       result.status = status_after(0);
     result.bytes += bytes;
+    // OpenSSL reads ahead, so after a little input the next call would most likely find nothing.
+    if (bytes > 0 && result.bytes < std::min(room, kTlsSmallInput) && SSL_has_pending(ssl_) == 0 &&
+        !BIO_get_ktls_recv(SSL_get_rbio(ssl_))) {
+      socket().await_input();
+      result.status = Status::kWait;
+    }
   }
   // A peer could make OpenSSL send alerts and never read them, so the pending records are limited.
   if (records_.size() > 4 * kTlsBatch) end_ = result.status = Status::kLost;
