@@ -11,7 +11,8 @@ from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
-from perftest import HOST, ROOT, Broker, CpuTime, child, compare, describe, parse_broker
+from perftest import HOST, ROOT, Broker, child, compare, parse_options
+from usage import Usage, describe
 
 from amqp10_wire import Client, RawClient, queue_address
 
@@ -37,8 +38,8 @@ def measure_traffic(words: str, broker: Broker, name: str, options: argparse.Nam
     command = [LOAD, f"--port={broker.port}", f"--queue={name}", f"--warm-up={options.warm_up}s",
                f"--length={options.seconds}s", *words.split()]
     with child(command, options.warm_up + options.seconds + 60) as load:
-        first, before = load.stdout.readline(), CpuTime(broker.pid)
-        second, after = load.stdout.readline(), CpuTime(broker.pid)
+        first, before = load.stdout.readline(), Usage(broker.pid)
+        second, after = load.stdout.readline(), Usage(broker.pid)
         if first != "begin\n" or not second.startswith("{"):
             sys.exit(f"The Go client failed:\n{first}{second}{load.stdout.read()}")
     result = json.loads(second)
@@ -68,16 +69,10 @@ def measure_idle(broker: Broker, name: str, options: argparse.Namespace) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binaries", nargs="*", type=Path, default=[ROOT / "build/release/server/leveret"],
-                        metavar="LEVERET", help="binaries to start")
-    parser.add_argument("--against", type=parse_broker, metavar="PORT:PID",
-                        help=f"also measure a broker that runs on {HOST} and accepts guest/guest")
-    parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases that match")
     parser.add_argument("--seconds", type=float, default=5, help="length of a measurement (default: 5)")
     parser.add_argument("--warm-up", type=float, default=2, help="seconds that do not count (default: 2)")
-    parser.add_argument("--rounds", type=int, default=1, help="measurements per case and broker (default: 1)")
     parser.add_argument("--connections", type=int, default=2000, help="idle connections (default: 2000)")
-    options = parser.parse_args()
+    options = parse_options(parser)
     cases = {case: partial(measure_traffic, words) for case, words in TRAFFIC.items()}
     # This comes last, because a broker that keeps running would show its peak memory in all later cases.
     cases["idle connections with two links"] = measure_idle

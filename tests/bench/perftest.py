@@ -9,13 +9,15 @@ import subprocess
 import sys
 import tempfile
 import threading
-from collections import Counter
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from statistics import median
+
+from usage import Usage, counting_system_calls, describe, peak_memory_mib
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/integration"))
@@ -64,32 +66,6 @@ def parse_broker(text):
     return Broker(*map(int, text.split(":")))
 
 
-class CpuTime:
-    """The CPU seconds that a process has used so far, in total and by thread name."""
-
-    def __init__(self, pid):
-        self.total = self.read(Path(f"/proc/{pid}"))[1]
-        self.threads = Counter()
-        for task in Path(f"/proc/{pid}/task").iterdir():
-            try:
-                name, seconds = self.read(task)
-            except OSError:  # The thread has just ended.
-                continue
-            self.threads[name] += seconds
-
-    @staticmethod
-    def read(folder):
-        name, user, system = re.match(r"\d+ \((.*)\)(?: \S+){11} (\d+) (\d+)", (folder / "stat").read_text()).groups()
-        return name, (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
-
-
-def describe(messages, seconds, before, after):
-    threads = after.threads - before.threads
-    shares = [(name, used / threads.total()) for name, used in threads.most_common()]
-    return (f"{messages / seconds:9,.0f}/s {(after.total - before.total) * 1e6 / messages:8.2f} CPU s/million  "
-            + ", ".join(f"{name} {share:.0%}" for name, share in shares if share >= 0.01))
-
-
 def describe_latency(reports: list[str]) -> str:
     """PerfTest gives percentiles for each second. This takes the median of each over all seconds."""
     text = ""
@@ -99,10 +75,6 @@ def describe_latency(reports: list[str]) -> str:
             p50_ms, p99_ms = (median(map(int, column)) / 1000 for column in zip(*rows, strict=True))
             text += f"; {kind} p50 {p50_ms:.2f} ms, p99 {p99_ms:.2f} ms"
     return text
-
-
-def peak_memory_mib(pid: int) -> float:
-    return int(Path(f"/proc/{pid}/status").read_text().partition("VmHWM:")[2].split()[0]) / 1024
 
 
 def install_perftest():
@@ -134,12 +106,13 @@ def child(command, timeout):
 
 
 @contextmanager
-def fresh_leveret(binary, certificates):
+def fresh_leveret(binary, certificates, loops):
     """Starts the binary with default settings and an empty data directory."""
     with tempfile.TemporaryDirectory(prefix="leveret-perftest.") as folder:
         config, log = Path(folder, "leveret.yaml"), ""
         config.write_text(f"listeners: [{{address: {HOST}, port: 0}}, {{address: {HOST}, port: 0, tls: true}}]\n"
-                          f"tls: {{certificate: {certificates}/server.pem, key: {certificates}/server.key}}\n")
+                          f"tls: {{certificate: {certificates}/server.pem, key: {certificates}/server.key}}\n"
+                          f"loops: {loops}\n")
         with child([binary.resolve(), "--config", config, "--data-dir", f"{folder}/data"], 86400) as process:
             while "Server startup complete" not in log:
                 log += process.stdout.readline() or sys.exit(f"{binary} did not start:\n{log}")
@@ -184,9 +157,9 @@ def measure_perftest(case, broker, name, options):
                 messages += rate * (now - previous)
                 reports.append(line)
                 if messages and round(now - begin) >= options.seconds:
-                    return describe(messages, now - begin, before, CpuTime(broker.pid)) + describe_latency(reports)
+                    return describe(messages, now - begin, before, Usage(broker.pid)) + describe_latency(reports)
             elif round(now) >= options.warm_up:
-                before, begin = CpuTime(broker.pid), now
+                before, begin = Usage(broker.pid), now
             previous = now
     sys.exit(f"PerfTest gave no result for '{case}':\n{output[-3000:]}")
 
@@ -206,9 +179,9 @@ def bench(words: str, broker: Broker, options: argparse.Namespace) -> Iterator[C
 
 
 def measure_backlog(words: str, broker: Broker, name: str, options: argparse.Namespace) -> str:
-    before = CpuTime(broker.pid)
+    before = Usage(broker.pid)
     with bench(f"{words} --messages {FILL_MESSAGES} --queue {name}", broker, options) as result:
-        return describe(FILL_MESSAGES, FILL_MESSAGES / result()["messages_per_s"], before, CpuTime(broker.pid))
+        return describe(FILL_MESSAGES, FILL_MESSAGES / result()["messages_per_s"], before, Usage(broker.pid))
 
 
 def measure_fill_and_drain(broker: Broker, name: str, options: argparse.Namespace) -> str:
@@ -224,9 +197,34 @@ def measure_neighbour(broker: Broker, name: str, options: argparse.Namespace) ->
 
 
 def measure_connections(broker: Broker, _: str, options: argparse.Namespace) -> str:
-    before = CpuTime(broker.pid)
+    before = Usage(broker.pid)
     with bench(f"connection-churn --connections 1 --warmup 0 --seconds {options.seconds}", broker, options) as result:
-        return describe(result()["cycles_per_s"] * options.seconds, options.seconds, before, CpuTime(broker.pid))
+        return describe(result()["cycles_per_s"] * options.seconds, options.seconds, before, Usage(broker.pid))
+
+
+def measure_pika_connections(broker: Broker, _: str, options: argparse.Namespace) -> str:
+    import pika  # Only this case needs it.
+
+    before, begin, count = Usage(broker.pid), time.monotonic(), 0
+    while time.monotonic() < begin + options.seconds:
+        with pika.BlockingConnection(pika.ConnectionParameters(HOST, broker.port)) as connection:
+            connection.channel()
+        count += 1
+    return describe(count, time.monotonic() - begin, before, Usage(broker.pid))
+
+
+def parse_options(parser: argparse.ArgumentParser, loops: int = 0) -> argparse.Namespace:
+    """Adds the options of compare()."""
+    parser.add_argument("binaries", nargs="*", type=Path, default=[ROOT / "build/release/server/leveret"],
+                        metavar="LEVERET", help="binaries to start; leveret-bench must be next to the first")
+    parser.add_argument("--against", type=parse_broker, metavar="PORT:PID[:TLS_PORT]",
+                        help=f"also measure a broker that runs on {HOST} and accepts guest/guest")
+    parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases that match")
+    parser.add_argument("--rounds", type=int, default=1, help="measurements per case and broker (default: 1)")
+    parser.add_argument("--loops", type=int, default=loops, help=f"the setting of that name (default: {loops})")
+    parser.add_argument("--system-calls", action="store_true",
+                        help="count them with perf, which needs root and slows each call")
+    return parser.parse_args()
 
 
 def compare(cases: dict[str, Callable[..., str]], parser: argparse.ArgumentParser, options: argparse.Namespace) -> None:
@@ -239,31 +237,27 @@ def compare(cases: dict[str, Callable[..., str]], parser: argparse.ArgumentParse
     with tempfile.TemporaryDirectory() as certificates:
         subprocess.run([ROOT / "server/tools/test-certificates.sh", certificates, "localhost"], check=True,
                        stdout=subprocess.DEVNULL)
-        brokers = {str(binary): partial(fresh_leveret, binary, certificates) for binary in options.binaries}
+        brokers = {str(binary): partial(fresh_leveret, binary, certificates, options.loops)
+                   for binary in options.binaries}
         if options.against:
             brokers[f"port {options.against.port}"] = partial(nullcontext, options.against)
         for case in chosen:
             print(case, flush=True)
             for label, start in list(brokers.items()) * options.rounds:
-                with start() as broker, unique_name(broker) as name:
+                with (start() as broker, unique_name(broker) as name,
+                      counting_system_calls(broker.pid) if options.system_calls else nullcontext()):
                     print(f"  {label:{max(map(len, brokers))}} {cases[case](broker, name, options)}; "
                           f"peak memory {peak_memory_mib(broker.pid):.0f} MiB", flush=True)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("binaries", nargs="*", type=Path, default=[ROOT / "build/release/server/leveret"],
-                        metavar="LEVERET", help="binaries to start; leveret-bench must be next to the first")
-    parser.add_argument("--against", type=parse_broker, metavar="PORT:PID[:TLS_PORT]",
-                        help=f"also measure a broker that runs on {HOST} and accepts guest/guest")
-    parser.add_argument("--only", default="", metavar="REGEX", help="run only the cases that match")
     parser.add_argument("--seconds", type=int, default=6, help="length of a measurement (default: 6)")
     parser.add_argument("--warm-up", type=int, default=5, help="seconds of PerfTest that do not count (default: 5)")
-    parser.add_argument("--rounds", type=int, default=1, help="measurements per case and broker (default: 1)")
-    options = parser.parse_args()
+    options = parse_options(parser)
     cases = {case: partial(measure_perftest, case) for case in PERFTEST_CASES} | {
         "fill and drain": measure_fill_and_drain, "fill with a neighbour": measure_neighbour,
-        "connect and close": measure_connections}
+        "connect and close": measure_connections, "connect and close with pika": measure_pika_connections}
     compare(cases, parser, options)
 
 
