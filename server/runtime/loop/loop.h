@@ -131,7 +131,7 @@ class Loop {
   }
   // Any thread, also one that is no loop.
   void post(Task task);
-  // As post(), but a sleeping loop is not woken. The task runs before any later mail.
+  // Any thread. As post(), but a sleeping loop is not woken. The task runs before any later mail.
   void post_without_waking(Task task);
   // Any thread. The loop takes a turn soon.
   void wake();
