@@ -157,7 +157,7 @@ TEST_F(TlsTransportTest, CloseArrivesAfterTheLastBytes) {
 TEST_F(TlsTransportTest, AbortIsALostConnection) {
   write_all(*client_, "bye");
   client_->abort();
-  EXPECT_EQ(read_once(*server_), result("bye", Status::kMore));
+  EXPECT_EQ(read_once(*server_), result("bye", Status::kWait));
   EXPECT_EQ(read_once(*server_), result("", Status::kLost));
 }
 
