@@ -93,6 +93,8 @@ void PageCompaction::list_pages() {
 }
 
 PageCompaction::Batch PageCompaction::take_batch() {
+  // Small steps still fit on a nearly full disk, and each frees the space for several more.
+  const std::uint64_t divisor = parts_.budget->is_short() ? 8 : 1;
   Batch batch;
   std::uint64_t read = 0;
   std::uint64_t live = 0;
@@ -102,13 +104,13 @@ PageCompaction::Batch PageCompaction::take_batch() {
     const Page* page = queue == nullptr ? nullptr : queue->core().pages().find_page(next.page);
     if (page == nullptr) continue;
     const std::uint64_t bytes = live_bytes_of(*page);
-    if (live > 0 && live + bytes > std::min(kCopyLiveBytes, parts_.segment_bytes)) break;
+    if (live > 0 && live + bytes > std::min(kCopyLiveBytes / divisor, parts_.segment_bytes)) break;
     live += bytes;
     read += page->location.bytes;
     batch.copies.push_back({next, *page});
   }
   // The last free space is for acknowledgements, and for the state without which no file can go.
-  batch.space_needed = 2 * live + parts_.compaction_slack_bytes / 2;
+  batch.space_needed = 2 * live + parts_.compaction_slack_bytes / 2 / divisor;
   return batch;
 }
 

@@ -187,6 +187,30 @@ TEST(JournalPages, DoNotKeepFilesThatHoldMostlyOtherRecords) {
   store.expect_complete();
 }
 
+TEST(JournalPages, AreCompactedOnANearlyFullDisk) {
+  constexpr std::uint64_t kFreeBytes = 3U << 20;
+  Backlog store;
+  for (int page = 0; page < 40; ++page) {
+    for (int i = 0; i < 20; ++i) store.publish(1, 32'000);
+    store.page_out(1U << 20);
+  }
+  store.rig->save_state();
+  Bodies unacked;
+  for (StoreRig::Queue& queue = store.rig->queue(1); queue.core().counts().ready > 0;
+       store.rig->settle_down()) {
+    const std::string body = queue.get();
+    if (body.empty()) continue;
+    queue.last_got() % 20 == 0 ? unacked.push_back(body) : queue.ack(queue.last_got());
+  }
+  const std::uint64_t used = store.disk.bytes_used();
+  store.disk.set_capacity(used + kFreeBytes);
+  store.rig->store().budget().note_free(kFreeBytes, 2 * kFreeBytes);
+  for (int i = 0; i < 3; ++i) store.rig->save_state();
+  EXPECT_LT(store.disk.bytes_used(), used / 2);
+  store.start();
+  EXPECT_EQ(store.drain(1), unacked);
+}
+
 TEST(JournalPages, LoseNothingInACrashAtAnyStep) {
   int renames_at_start = 0;
   for (const bool cuts_power : {false, true}) {
