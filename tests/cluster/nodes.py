@@ -11,7 +11,7 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "crash"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "crash"))
 
 from frozen import freeze  # noqa: E402
 from wire import ClosedByBroker, NoReply, SocketClosed, connect  # noqa: E402

@@ -11,9 +11,10 @@ import traceback
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
 
-sys.path += [str(Path(__file__).resolve().parents[1] / folder) for folder in ("integration", "crash")]
+sys.path += [str(Path(__file__).resolve().parents[1] / folder) for folder in ("integration", "crash", "cluster")]
 
 from broker import Broker  # noqa: E402
+from bystanders import PARTS, BystanderScenario  # noqa: E402
 from daemon import binary  # noqa: E402
 from disks import NotPossible, Tmpfs  # noqa: E402
 from plan import FEATURES, make_plan  # noqa: E402
@@ -21,32 +22,44 @@ from pressure import PressureScenario, make_pressure_plan  # noqa: E402
 from scenario import Scenario  # noqa: E402
 
 
+def make_scenario(options, seed, directory, cleanup):
+    """Returns the scenario, and a function that reads its broker's log."""
+    if options.bystanders:
+        scenario = BystanderScenario(directory, seed, options.without, options.patience)
+        cleanup.callback(scenario.close)
+        return scenario, scenario.nodes[0].output
+    plan = make_pressure_plan(seed) if options.pressure else make_plan(seed, options.without)
+    if options.verbose:
+        print(*(value for key, value in vars(plan).items() if key != "steps"),
+              *(f"{number:3} {step}" for number, step in enumerate(plan.steps)), sep="\n", flush=True)
+    if options.pressure:
+        disk = Tmpfs(directory, f"size={plan.disk}")
+        cleanup.callback(disk.close)
+    broker = Broker(directory, plan.settings | {"loops": options.loops}, options.patience)
+    cleanup.callback(broker.close)
+    return PressureScenario(broker, plan, disk) if options.pressure else Scenario(broker, plan), broker.daemon.output
+
+
 def run_seed(options, seed):
     """Returns the report of a failure, or None."""
-    plan = make_pressure_plan(seed) if options.pressure else make_plan(seed, options.without)
     directory = tempfile.mkdtemp(prefix=f"leveret-conservation-{seed}-")
-    if options.verbose:
-        print(f"seed {seed} in {directory}", *(value for key, value in vars(plan).items() if key != "steps"),
-              *(f"{number:3} {step}" for number, step in enumerate(plan.steps)), sep="\n", flush=True)
     with contextlib.ExitStack() as cleanup:
-        if not options.verbose:
+        if options.verbose:
+            print(f"seed {seed} in {directory}", flush=True)
+        else:
             cleanup.callback(shutil.rmtree, directory)
-        if options.pressure:
-            disk = Tmpfs(directory, f"size={plan.disk}")
-            cleanup.callback(disk.close)
-        broker = Broker(directory, plan.settings | {"loops": options.loops}, options.patience)
-        cleanup.callback(broker.close)
-        scenario = PressureScenario(broker, plan, disk) if options.pressure else Scenario(broker, plan)
+        scenario, read_log = make_scenario(options, seed, directory, cleanup)
         try:
             scenario.run()
         except Exception as error:
-            without = "".join(" --without " + name for name in options.without) + " --pressure" * options.pressure
+            without = "".join(" --without " + name for name in options.without)
+            without += " --pressure" * options.pressure + " --bystanders" * options.bystanders
             return "\n".join([
                 f"VIOLATED by seed {seed} at {scenario.position}: {type(error).__name__}: {error}",
                 f"replay: LEVERET_BINARY={binary()} {sys.argv[0]} --first {seed} --seeds 1 --repeat 5 "
                 f"--loops {options.loops}{without} --verbose",
                 "".join(traceback.format_tb(error.__traceback__)) + "The end of the broker's log:",
-                *broker.daemon.output().splitlines()[-8:], ""])
+                *read_log().splitlines()[-8:], ""])
     return None
 
 
@@ -59,13 +72,14 @@ def main():
     add("--jobs", type=int, default=4, help="how many seeds run at a time")
     add("--loops", type=int, default=4, help="the broker's event loops")
     add("--patience", type=float, default=60, help="the seconds without progress after which a problem counts")
-    add("--without", action="append", default=[], choices=FEATURES, metavar="FEATURE",
+    add("--without", action="append", default=[], choices=[*FEATURES, *PARTS], metavar="FEATURE",
         help="leave out one of: %(choices)s")
     add("--pressure", action="store_true", help="check progress with a small disk and watermark; needs root")
+    add("--bystanders", action="store_true", help="watch ordinary applications; even seeds need clustering")
     add("--verbose", action="store_true", help="print each plan, and keep the broker's log and data")
     options = parser.parse_args()
 
-    os.environ.update(LEVERET_MANAGEMENT_PORT="0", LEVERET_METRICS_PORT="0")
+    os.environ.update(LEVERET_MANAGEMENT_PORT="0", LEVERET_METRICS_PORT="0", LEVERET_LOOPS=str(options.loops))
     seeds = list(range(options.first, options.first + options.seeds)) * options.repeat
     failed = 0
     with ProcessPoolExecutor(options.jobs) as pool:
