@@ -8,6 +8,7 @@
 #                            and sanitizers; installs Rust and Chromium
 #   tests/run.sh --long      every stage at its full length, and the fuzzers' search; several hours
 #   tests/run.sh STAGE...    all tests of these stages, and the builds they need; --full and --long apply
+#   tests/run.sh --no-skips  fails if a stage cannot run here, for example without root
 #   tests/run.sh --list      names the stages
 #
 # Stages run side by side; LEVERET_TEST_JOBS sets the number of jobs. A stage that fails does not stop the others.
@@ -19,7 +20,7 @@ root=$(dirname "$(dirname "$(readlink -f "$0")")") start_folder=$PWD
 cd "$root" || exit 1
 work=$(mktemp -d "${TMPDIR:-/tmp}/leveret-tests.XXXXXX") || exit 1
 trap 'rm -rf "$work"' EXIT
-export root work mode=default named='' stage_file=${LEVERET_STAGE_FILE:-tests/stages.sh} LC_ALL=C.UTF-8
+export root work mode=default named='' allows_skips=yes stage_file=${LEVERET_STAGE_FILE:-tests/stages.sh} LC_ALL=C.UTF-8
 . tests/runner/declare.sh
 . tests/runner/dev.sh
 . tests/runner/schedule.sh
@@ -27,7 +28,7 @@ export root work mode=default named='' stage_file=${LEVERET_STAGE_FILE:-tests/st
 
 declare -A rank=([quick]=0 [default]=1 [full]=2 [long]=3) selected=()
 
-usage() { sed -n '2,14s/^# \{0,1\}//p' tests/run.sh; }
+usage() { sed -n '2,15s/^# \{0,1\}//p' tests/run.sh; }
 
 list_stages() {
   local name
@@ -63,6 +64,7 @@ for argument in "$@"; do
   case $argument in
     --quick | --full | --long) mode=${argument#--} ;;
     --dev) echo "--dev must be the first argument: tests/run.sh --dev FILE" >&2; exit 2 ;;
+    --no-skips) allows_skips=no ;;
     --list) list_stages; exit 0 ;;
     -h | --help) usage; exit 0 ;;
     *)

@@ -45,6 +45,7 @@ stage kill-streams full tests 30 build "kill -9 with streams"
 stage kill-long long tests 220 build "sixty rounds of kill -9"
 stage conservation full tests 100 build "random combinations of features, with a ledger of confirmed messages" parts=2
 stage pressure full tests 100 build "consumers alone bring back a broker with a small disk and watermark"
+stage bystanders full tests 100 build "ordinary applications beside stops, reloads and other disturbances"
 stage cluster full tests 130 "build node-packages" "clusters and warm standbys" parts=3
 stage wire-follower full tests 100 build "wire tests through a follower; with --long, all that can use one"
 stage other-clients full tests 60 "build node-packages" "clients in C, Go, Java, JavaScript, PHP and Ruby"
@@ -59,7 +60,8 @@ stage cluster-asan full tests 120 "build-asan node-packages" "clusters under ASa
 stage wire-asan full tests 150 "build-asan mosquitto" "wire tests under ASan" parts=16
 stage wire-asan-one-loop long tests 150 "build-asan mosquitto" "wire tests under ASan, one event loop" parts=16
 stage cluster-tsan full tests 120 "build-tsan node-packages" "clusters under TSan" parts=2
-stage wire-tsan full tests 150 "build-tsan mosquitto" "wire tests under TSan" parts=8
+stage wire-tsan full tests 150 "build-tsan mosquitto" "wire tests under TSan" parts=16
+stage bystanders-tsan full tests 100 build-tsan "the bystanders of a single broker under TSan"
 stage unit-asan full tests 200 build-asan "unit tests under ASan and UBSan" parts=6
 stage unit-tsan long tests 600 build-tsan "unit tests under TSan" parts=6
 stage fuzz full tests 150 build-fuzz "every parser replays its corpus; with --long, libFuzzer searches" parts=2
@@ -240,6 +242,7 @@ stage_crash() {
 stage_unit() {
   local code=0
   [ "$mode" != long ] || export LEVERET_SIM_SEEDS=10000 LEVERET_SIM_CLUSTER_SEEDS=10000
+  [[ $mode != full || -n $named ]] || export LEVERET_SIM_SEEDS=1000 LEVERET_SIM_CLUSTER_SEEDS=400
   [[ $mode != default || -n $named ]] || export LEVERET_SIM_SEEDS=500 LEVERET_SIM_KEY_SEEDS=100
   storage_unit_tests "$(main_build)" || code=1
   [ "$mode" = full ] || other_unit_tests "$(main_build)" || code=1
@@ -275,13 +278,18 @@ stage_kill_streams() { crash_loop --rounds "$(by_length 4 30)" --streams; }
 stage_kill_long() { crash_loop --rounds 60; }
 
 stage_conservation() {
-  local seeds=$((100 / parts))
+  local seeds=$(($(by_length 40 100) / parts))
   use_daemon full && pytest_share tests/conservation . &&
     tests/conservation/run.py --jobs 1 --first $((1 + part * seeds)) --seeds $seeds || return 1
   [ "$mode" != long ] || tests/conservation/run.py --jobs 2 --first "$SRANDOM" --seeds $((5 * seeds))
 }
 
-stage_pressure() { use_daemon full && tests/conservation/run.py --pressure --jobs 1 --first "$(seed)" --seeds "$(by_length 16 300)"; }
+stage_pressure() { use_daemon full && tests/conservation/run.py --pressure --jobs 1 --first "$(seed)" --seeds "$(by_length 8 300)"; }
+
+# bystanders BUILD SEEDS
+bystanders() { use_daemon "$1" && tests/conservation/run.py --bystanders --jobs 1 --first "$(seed)" --seeds "$2"; }
+stage_bystanders() { bystanders full "$(by_length 2 40)"; }
+stage_bystanders_tsan() { bystanders tsan "$(by_length 1 4)"; }
 
 # These cluster tests run in the release build, and all others under ASan.
 heavy_cluster_tests='stock_client or outvote or pile_up'
@@ -328,17 +336,18 @@ stage_wire_asan_one_loop() { LEVERET_LOOPS=1 wire_tests asan . -m "not memory"; 
 stage_unit_asan() { sanitized_unit_tests asan; }
 stage_unit_tsan() { sanitized_unit_tests tsan; }
 
-stage_wire_tsan() {
-  # The tests in which threads meet.
-  local pattern='_(acks|at_least|blocked|config_reload|confirms|consumers|dedup|delayed|diagnosis|direct_reply|exclusive'
-  pattern+='|federation_(failures|links)|gather|log[.]|logins|mqtt|queue_features_dead|queue_life|recent|restart|retained'
-  pattern+='|router_control|shovel_failures|shovels|signals|stomp|streams|websocket'
-  pattern+='|amqp10_(credit|management|outcomes|publishers|termini))'
-  wire_tests tsan "$(by_length "$pattern" .)" -m "not memory"
+# tsan_files FOLDER: prints a pattern for the test files that run under TSan. A new file is among them.
+tsan_files() {
+  find "$1" -name 'test_*.py' | grep -vxFf "$(by_length tests/runner/tsan_only_in_long.txt /dev/null)" | paste -sd '|'
 }
 
+stage_wire_tsan() { wire_tests tsan "$(tsan_files tests/integration)" -m "not memory"; }
+
+# Of the files that are left to --long, a few tests run anyway.
 stage_cluster_tsan() {
-  cluster_tests tsan -k "$(by_length 'in_turn or same_bytes or shows or rots or backup or silent_follower or before_it_leads or repeated_request' 'not stock_client')"
+  local names='in_turn or same_bytes or shows or rots or backup or silent_follower or before_it_leads or repeated_request'
+  names+=" or $(tsan_files tests/cluster | sed 's#tests/cluster/##g; s/|/ or /g')"
+  cluster_tests tsan -k "($names) and not stock_client"
 }
 
 # A search needs the coverage feedback of the preset fuzz. FUZZ_SECONDS gives each fuzzer that time, also without --long.

@@ -6,12 +6,12 @@ install_for_stages() {
   local name libraries packages=(python3 libgtest-dev librapidcheck-dev)
   for name in "$@"; do
     case $name in
-      wire* | conservation | pressure | docs | crash* | kill* | power-cut* | cluster* | operations | ui | newest-libraries)
+      wire* | conservation | pressure | bystanders* | docs | crash* | kill* | power-cut* | cluster* | operations | ui | newest-libraries)
         packages+=(python3-qpid-proton) ;;&
       amqp10-clients) packages+=(gcc python3-dev python3-venv golang-go ca-certificates default-jdk-headless maven) ;;
       build-asan | build-fuzz) packages+=(clang-19 lld-19 llvm-19 libclang-rt-19-dev) ;;
       build-dev) packages+=(clang-19 lld-19) ;;
-      scripts | wire* | conservation | pressure | docs | crash* | python-clients | cluster* | operations | ui | newest-libraries)
+      scripts | wire* | conservation | pressure | bystanders* | docs | crash* | python-clients | cluster* | operations | ui | newest-libraries)
         packages+=(python3-pytest python3-pytest-timeout python3-pika python3-jwt python3-cryptography openssl) ;;&
       scripts) packages+=(git) ;;
       docs) packages+=(curl python3-jsonschema python3-yaml) ;;

@@ -28,6 +28,11 @@ report_stage() {
     p=1
   elif [ "${kind_of[$name]}" = tests ] && ((p == 0 && s > 0)); then
     outcome=SKIPPED
+    if [ "$allows_skips" = no ]; then
+      printf '\n--- %s\nThe stage was skipped, and --no-skips forbids that.\n' "$name" >"$work/$name.failure"
+      grep -ah 'not possible here: ' "$work/$name".*.log >>"$work/$name.failure"
+      f=1
+    fi
   elif [ "${kind_of[$name]}" = tests ] && ((p == 0)); then
     printf '\n--- %s\nThe stage ran no test.\n' "$name" >"$work/$name.failure"
     outcome=FAILED f=1
@@ -38,12 +43,19 @@ report_stage() {
   add_row "$name" $outcome "$wall" "$cpu" "$counts"
 }
 
+# Prints the CPU seconds of a fixed job, so that the tables of different machines can be compared.
+calibration_seconds() {
+  local TIMEFORMAT=%2U
+  { time /usr/bin/python3 -c 'sum(number * number for number in range(10_000_000))'; } 2>&1
+}
+
 # report STAGE...: the wall time of a stage lasts from the start of its first job to the end of its last.
 report() {
   local name
   add_row stage result "wall s" "CPU s" tests
   for name in "$@"; do report_stage "$name"; done
   add_row "total, with installation" "" "$SECONDS" "$cpu_total" ""
+  ((cpu_total < 60)) || add_row calibration "" "" "$(calibration_seconds)" "a fixed job"
   # Once more, where a reader of a long log looks first.
   cat "$work"/*.failure 2>/dev/null
   echo

@@ -64,6 +64,12 @@ def test_a_stage_that_only_skips_does_not_pass(run):
     assert run("small", SMALL="echo 2 skipped in 0.1s")[0] == 1
 
 
+def test_no_skips_turns_a_skipped_stage_into_a_failure(run):
+    code, output, last = run("--full", "--no-skips", SMALL="echo 'not possible here: needs root'")
+    assert (code, last) == (1, "40 passed, 1 failed, 1 skipped") and "forbids that.\nnot possible here" in output
+    assert run("--full", "--no-skips")[0] == 0
+
+
 @pytest.mark.parametrize("command", ["echo 1 failed, 2 passed in 0.1s", "echo 2 passed in 0.1s; exit 3"])
 def test_a_failure_counts_and_the_next_stage_still_runs(run, command):
     assert run("--full", SMALL=command)[::2] == (1, "42 passed, 1 failed, 0 skipped")
