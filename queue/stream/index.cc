@@ -48,7 +48,7 @@ std::optional<IndexEntry> Index::at(std::uint64_t number) {
 }
 
 std::pair<IndexEntry, std::uint64_t> Index::last_where(
-    const std::function<bool(const Frontier&)>& passed) {
+    const std::function<bool(const IndexEntry&)>& passed) {
   std::pair<IndexEntry, std::uint64_t> best;
   // This binary search tries the last entry first, because startup asks for that one.
   for (std::uint64_t low = 0, high = entries_, middle = high - 1; low < high;
@@ -56,7 +56,7 @@ std::pair<IndexEntry, std::uint64_t> Index::last_where(
     std::uint64_t number = middle;
     std::optional<IndexEntry> entry = at(number);
     while (!entry && number > low) entry = at(--number);
-    if (entry && !passed(entry->frontier)) {
+    if (entry && !passed(*entry)) {
       high = number;
       continue;
     }

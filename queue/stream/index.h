@@ -42,7 +42,7 @@ class Index {
   // Both are zero if there is no such entry.
   // REQUIRES: passed() is true up to some entry, and false from there on.
   std::pair<IndexEntry, std::uint64_t> last_where(
-      const std::function<bool(const Frontier&)>& passed);
+      const std::function<bool(const IndexEntry&)>& passed);
 
  private:
   const std::unique_ptr<store::File> file_;

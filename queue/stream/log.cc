@@ -112,6 +112,7 @@ void Log::plan_write() {
 }
 
 void Log::roll_now() {
+  rolls_ = false;
   tail_.push_front(std::make_shared<Chunk>(Chunk{stored_.end, stored_}));
   shared_.unwritten_bytes += bytes_on_disk(*tail_.front());
   ++full_chunks_;
@@ -124,14 +125,12 @@ void Log::start_write(std::uint64_t claimed) {
   write_failed_ = false;
   run_on(
       shared_.store.writer,
-      [&store = shared_.store, write = *write_, claimed, frees_space = must_free_last()] {
-        DiskResult<Segment> result = write.to;
+      [&store = shared_.store, write = *write_, claimed,
+       frees_space = claimed == 0 && must_free_last()] {
         const auto append = [&] {
-          result = append_chunks(store.disk, write.to, write.chunks, write.cache);
-          return result || !result.error().disk_full();
+          return append_chunks(store.disk, write.to, write.chunks, write.cache);
         };
-        if (!append() && frees_space)
-          store.options.reserve->lend(store::Reserve::For::kDefinitions, 0, append);
+        DiskResult<Segment> result = frees_space ? store.write_to_free_space(append) : append();
         store.release_room(claimed);
         return result;
       },
@@ -160,6 +159,7 @@ void Log::finish_write(const Segment& extended) {
     shared_.cache.add(id_, chunk, shared_.budget);
     tail_.pop_front();
   }
+  may_have_excess_ = true;
   plan_write();
   drop_old();
   on_stored_(stored_.seq);
@@ -194,9 +194,10 @@ void Log::read(const Wanted& wanted, const std::function<void(const ChunksRead*)
   run_on(
       shared_.store.reader,
       [&disk = shared_.store.disk, segment, wanted] { return read_chunks(disk, segment, wanted); },
-      [this, wanted, then, claim, salt = segment.salt](const DiskResult<ChunksRead>& found) {
-        // Retention or compaction may have removed the file during the read.
-        if (const Segment* now = segment_for(wanted); now == nullptr || now->salt != salt) {
+      [this, wanted, then, claim, segment](const DiskResult<ChunksRead>& found) {
+        // Retention or compaction may have removed or shortened the file during the read.
+        if (const Segment* now = segment_for(wanted);
+            now == nullptr || now->salt != segment.salt || now->bytes < segment.bytes) {
           const ChunksRead nothing;
           return then(&nothing);
         }
@@ -222,8 +223,8 @@ void Log::destroy() {
   shared_.open_chunks -= tail_.size() - full_chunks_;
   for (std::size_t i = 0; i < full_chunks_; ++i)
     shared_.unwritten_bytes -= bytes_on_disk(*tail_[i]);
-  if (compaction_) {
-    end_compaction();
+  if (compaction_ || is_splitting_) {
+    if (compaction_) end_compaction();
     // The step that is running may add a segment of which this log never learns.
     shared_.store.find_and_remove({id_});
   } else {

@@ -14,6 +14,7 @@
 #include "protocol/base/clock.h"
 #include "queue/stream/chunk_cache.h"
 #include "queue/stream/compaction.h"
+#include "queue/stream/split.h"
 #include "queue/stream/stream_store.h"
 
 namespace leveret::queue::stream {
@@ -80,14 +81,16 @@ class Log : public std::enable_shared_from_this<Log> {
   // REQUIRES: segment_for(wanted) is not null.
   void read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then);
 
-  // Applies new retention limits at once. Retention and compaction are in log_upkeep.cc.
+  const config::QueueSettings& settings() const { return settings_; }
+  // Deletes whole files at once. The next ticks split a large file that the limits divide.
   void apply_settings(const config::QueueSettings& settings);
-  // Returns how many messages these settings would remove at once.
-  std::uint64_t would_drop(const config::QueueSettings& settings) const;
+  // Returns a function that counts the messages that these settings would remove. That function
+  // may block, and any thread may call it while the StreamStore exists.
+  std::function<std::uint64_t()> would_drop(const config::QueueSettings& settings) const;
   // Must be called about once a second while needs_ticks() is true.
   void tick();
   bool needs_ticks() const {
-    return !tail_.empty() || is_last_too_large(settings_) ||
+    return !tail_.empty() || is_splitting_ || excess() ||
            (stored_messages_ > 0 && (settings_.max_age_ms || settings_.key_ttl_ms));
   }
   // Removes the stream's files. Nothing else may be called afterwards.
@@ -129,15 +132,27 @@ class Log : public std::enable_shared_from_this<Log> {
 
   std::uint64_t segment_bytes() const { return segment_bytes(settings_); }
   std::uint64_t segment_bytes(const config::QueueSettings& settings) const;
-  // The last segment alone exceeds the size limit, and was written under a larger one.
-  bool is_last_too_large(const config::QueueSettings& settings) const;
-  // Retention would drop the last segment if there were another, and the disk needs the space.
-  bool must_free_last() const;
-  // Returns how many of the oldest segments exceed the retention limits.
+
+  // Retention: log_retention.cc.
+
+  bool lowers_age(const config::QueueSettings& settings) const;
+  bool is_too_old(const Frontier& frontier, const config::QueueSettings& settings) const;
+  // Returns how many of the oldest segments lie completely beyond the retention limits.
   std::size_t segments_to_drop(const config::QueueSettings& settings) const;
+  // What a split could free of the oldest segment that stays. Empty: too little.
+  std::optional<Excess> excess_in(const Segment& oldest, std::uint64_t stream_bytes,
+                                  config::QueueSettings settings) const;
+  std::optional<Excess> excess() const;
+  // Retention would split or drop the last segment if there were another.
+  bool must_free_last() const;
+  void drop_old();
+  void split_oldest();
+  void finish_split(const Split& split);
+
+  // New segments and compaction: log_upkeep.cc.
+
   // Removes the segments with the indexes [from, to) from the list and from the disk.
   void drop_segments(std::size_t from, std::size_t to);
-  void drop_old();
   bool is_time_to_roll() const;
   // Whether the first `count` segments have enough uncompacted data to justify a pass.
   bool is_worth_compacting(std::size_t count) const;
@@ -174,6 +189,9 @@ class Log : public std::enable_shared_from_this<Log> {
   bool rolls_ = false;                 // The next write begins a new segment.
   // When the last segment got its first message, in milliseconds since 1970.
   std::int64_t segment_began_ms_ = 0;
+  bool may_have_excess_ = true;   // False: nothing has changed since the last search for it.
+  bool has_lowered_age_ = false;  // The oldest segment has not been split for the new age yet.
+  bool is_splitting_ = false;
   std::shared_ptr<Compaction> compaction_;
   MonotonicMs compact_from_ = 0;  // No compaction begins before this time.
   Offset clean_end_ = 0;

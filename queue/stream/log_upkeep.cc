@@ -8,7 +8,7 @@
 #include "queue/entry.h"
 #include "queue/stream/log.h"
 
-// The maintenance of a log: beginning new segments, retention and compaction.
+// The maintenance of a log: beginning new segments, and compaction.
 
 namespace leveret::queue::stream {
 
@@ -24,37 +24,6 @@ std::uint64_t Log::segment_bytes(const config::QueueSettings& settings) const {
       shared_.store.options.segment_bytes_max);
 }
 
-void Log::apply_settings(const config::QueueSettings& settings) {
-  settings_ = settings;
-  chunk_bytes_ = std::min<std::uint64_t>(kChunkBytes, segment_bytes());
-  drop_old();
-}
-
-// The last segment is never dropped, because it records the next offset.
-std::size_t Log::segments_to_drop(const config::QueueSettings& settings) const {
-  std::size_t count = 0;
-  std::uint64_t size = stored_bytes_;
-  for (; count + 1 < segments_.size(); ++count) {
-    const bool too_old = settings.max_age_ms && segments_[count].frontier.time_ms <
-                                                    shared_.clock.wall_ms() - *settings.max_age_ms;
-    if (!too_old && std::cmp_less_equal(size, settings.max_length_bytes.value_or(INT64_MAX))) break;
-    size -= segments_[count].bytes;
-  }
-  return count;
-}
-
-std::uint64_t Log::would_drop(const config::QueueSettings& settings) const {
-  if (settings.max_age_ms && frontier().time_ms < shared_.clock.wall_ms() - *settings.max_age_ms)
-    return messages();
-  std::size_t count = segments_to_drop(settings);
-  if (shared_.store.is_disk_low() && is_last_too_large(settings)) count = segments_.size();
-  if (settings.max_age_ms && stored_.time_ms < shared_.clock.wall_ms() - *settings.max_age_ms)
-    count = segments_.size();
-  std::uint64_t sum = 0;
-  for (std::size_t i = 0; i < count; ++i) sum += segments_[i].messages;
-  return sum;
-}
-
 void Log::drop_segments(std::size_t from, std::size_t to) {
   const auto first = segments_.begin() + static_cast<std::ptrdiff_t>(from);
   const std::vector<Segment> gone(first, first + static_cast<std::ptrdiff_t>(to - from));
@@ -65,25 +34,6 @@ void Log::drop_segments(std::size_t from, std::size_t to) {
     stored_bytes_ -= segment.bytes;
   }
   shared_.store.remove(gone);
-}
-
-void Log::drop_old() {
-  if (!compaction_) drop_segments(0, segments_to_drop(settings_));
-}
-
-bool Log::is_last_too_large(const config::QueueSettings& settings) const {
-  if (segments_.empty() || segments_.back().messages < 2) return false;
-  const std::uint64_t size = segments_.back().bytes;
-  return std::cmp_greater(size, settings.max_length_bytes.value_or(INT64_MAX)) &&
-         size > 2 * segment_bytes(settings);
-}
-
-bool Log::must_free_last() const {
-  if (!shared_.store.is_disk_low() || segments_.empty() || segments_.back().messages == 0)
-    return false;
-  return is_last_too_large(settings_) ||
-         (settings_.max_age_ms &&
-          stored_.time_ms < shared_.clock.wall_ms() - *settings_.max_age_ms);
 }
 
 bool Log::is_time_to_roll() const {
@@ -114,14 +64,16 @@ bool Log::has_waited_enough() const {
 void Log::tick() {
   if (write_failed_) start_write();
   if (!write_ && must_free_last()) return roll_now();
-  rolls_ = rolls_ || is_time_to_roll();
+  rolls_ = rolls_ || is_time_to_roll() || (write_ && write_->to.bytes > 0 && must_free_last());
   // An idle stream needs an empty chunk to begin a new segment.
   if (rolls_ && tail_.empty()) open_chunk();
   if (tail_.size() > full_chunks_ && (rolls_ || has_waited_enough())) close_chunk();
   end_batch();
   plan_write();
   drop_old();
-  if (settings_.key_ttl_ms && !shared_.compacting && shared_.clock.now_ms() >= compact_from_)
+  split_oldest();
+  if (settings_.key_ttl_ms && !shared_.compacting && !is_splitting_ &&
+      shared_.clock.now_ms() >= compact_from_)
     begin_compaction();
 }
 

@@ -23,7 +23,8 @@ DiskResult<std::unique_ptr<store::File>> open_or_create(Disk& disk, const std::s
 
 // Returns the range of bytes to read, with the frontier at its end.
 IndexEntry choose_read_range(Index index, const Segment& segment, const Wanted& wanted) {
-  auto [before, number] = index.last_where(std::bind_front(&Wanted::is_beyond, &wanted));
+  auto [before, number] =
+      index.last_where([&wanted](const IndexEntry& it) { return wanted.is_beyond(it.frontier); });
   IndexEntry range{before.to, before.to, 0, before.frontier};
   for (; number < index.size(); ++number) {
     const std::optional<IndexEntry> entry = index.at(number);
@@ -105,6 +106,13 @@ IndexEntry Segment::extend(const Chunk& chunk, std::uint64_t from) {
   messages += chunk.count;
   ++chunks;
   return {from, bytes, messages, frontier, chunk.filter};
+}
+
+void Segment::end_with(const IndexEntry& last, std::uint64_t count) {
+  frontier = last.frontier;
+  bytes = last.to;
+  messages = last.messages;
+  chunks = count;
 }
 
 std::uint64_t bytes_on_disk(const Chunk& chunk) {

@@ -29,6 +29,8 @@ struct Segment {
   store::FileName record_salt() const { return {store::FileKind::kSegment, generation, salt}; }
   // Accounts for one more chunk, which begins at byte `from`, and returns its index entry.
   IndexEntry extend(const Chunk& chunk, std::uint64_t from);
+  // Accounts for exactly `count` chunks, of which `last` is the last.
+  void end_with(const IndexEntry& last, std::uint64_t count);
 
   std::uint64_t stream = 0;  // The stream's store id.
   Offset begin = 0;

@@ -62,6 +62,19 @@ class StreamStore {
   // counts until release_room().
   bool claim_room(std::uint64_t bytes);
   void release_room(std::uint64_t bytes) { claimed_bytes_ -= bytes; }
+  // Returns the DiskResult of write(), which may run more than once. On a full disk, it borrows
+  // from the reserve. Blocks.
+  template <typename Write>
+  auto write_to_free_space(const Write& write) const {
+    auto result = write();
+    const auto had_space = [&result] { return result || !result.error().disk_full(); };
+    if (had_space() || options.reserve == nullptr) return result;
+    options.reserve->lend(store::Reserve::For::kDefinitions, 0, [&] {
+      result = write();
+      return had_space();
+    });
+    return result;
+  }
   // Publishers are blocked for lack of disk space.
   bool is_disk_low() const {
     return options.budget != nullptr &&

@@ -68,15 +68,19 @@ class Surveyor {
     return size ? *size : 0;
   }
 
+  static bool covers(const Segment& earlier, const Segment& later) {
+    if (later.begin == earlier.begin) return earlier.generation > later.generation;
+    // With equal generations, the later one is the copy that an interrupted split has left.
+    return earlier.generation >= later.generation && later.begin < earlier.frontier.end;
+  }
+
   DiskFailure select_segments(std::vector<Segment>& found, std::deque<Segment>& kept) {
     // The order is by first offset, and then by descending generation.
     std::sort(found.begin(), found.end(), [](const Segment& a, const Segment& b) {
       return std::tie(a.begin, b.generation) < std::tie(b.begin, a.generation);
     });
     for (Segment& segment : found) {
-      const bool replaced =
-          !kept.empty() && kept.back().generation > segment.generation &&
-          (segment.begin < kept.back().frontier.end || segment.begin == kept.back().begin);
+      const bool replaced = !kept.empty() && covers(kept.back(), segment);
       const bool is_last = &segment == &found.back();
       DiskFailure error = replaced ? std::nullopt : measure(segment, is_last);
       // The last segment is required, because it records the next offset.
@@ -102,13 +106,10 @@ class Surveyor {
     if (auto index = disk_.open(segment.file(".index"), Disk::OpenMode::kRead)) {
       const std::uint64_t entries = size_of(**index) / IndexEntry::kBytes;
       const auto [last, count] =
-          Index(std::move(*index), segment.salt, entries).last_where([](const Frontier&) {
+          Index(std::move(*index), segment.salt, entries).last_where([](const IndexEntry&) {
             return true;
           });
-      segment.frontier = last.frontier;
-      segment.bytes = last.to;
-      segment.messages = last.messages;
-      segment.chunks = count;
+      segment.end_with(last, count);
     }
     const auto file =
         disk_.open(segment.log_file(), mend_ ? Disk::OpenMode::kReadWrite : Disk::OpenMode::kRead);

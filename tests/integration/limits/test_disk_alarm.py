@@ -284,6 +284,8 @@ def test_a_lower_retention_frees_a_full_disk(small_disk, connect, retention):
     channel.consume("events")
     channel.publish("", "events", b"next")
     assert channel.delivery().properties["headers"]["x-stream-offset"] == sent
+    kept = sum(path.stat().st_size for path in small_disk.data.glob("stream-*.log"))
+    assert kept >= retention.get("max-length-bytes", 0)
 
 
 @ROOT_ONLY

@@ -115,6 +115,20 @@ def test_compaction_keeps_the_last_of_each_key_at_its_offset(api, client):
     assert offsets(consume(client()), 5) == [0, 497, 498, 499, 500]
 
 
+def test_a_first_limit_splits_a_large_file_and_keeps_what_it_allows(api, client):
+    channel = declare(client(), {})
+    for _ in range(120):
+        channel.publish("", "s", bytes(100_000))
+    eventually(lambda: state(api)["messages"] == 120 and state(api)["messages_ram"] == 0)
+    policy = {"pattern": "s", "definition": {"max-length-bytes": 5_000_000}}
+    assert api("POST", "policies/%2F/p/preview", policy)["lost"] == 70
+    api("PUT", "policies/%2F/p", policy)
+    eventually(lambda: state(api)["first_offset"] == 70)
+    eventually(lambda: not list(api.daemon.data.glob(f"stream-*-{0:020}-*")))
+    api.kill_and_start()
+    assert offsets(consume(client()), 50) == list(range(70, 120))
+
+
 def test_a_policy_drops_what_its_preview_says_under_a_slow_consumer(api, client):
     fill(declare(client(), SMALL | {"x-max-age": "1Y"}), 1000)
     slow = consume(client(), prefetch=1)

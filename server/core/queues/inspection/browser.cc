@@ -309,12 +309,12 @@ SpareCapacity spare_capacity_of(Loops& loops, const QueueId& queue) {
 
 std::uint64_t stream_would_drop(Loops& loops, const QueueId& stream,
                                 const config::QueueSettings& settings) {
-  std::uint64_t count = 0;
+  std::function<std::uint64_t()> count;
   with_queue(loops.at(stream.loop), stream, [&](QueueHost& host, const auto& done) {
     count = host.stream()->log().would_drop(settings);
     done(true);
   });
-  return count;
+  return count();
 }
 
 }  // namespace leveret::server
