@@ -44,7 +44,7 @@ void Broker::skip_drain() {
 }
 
 void Broker::drain_follower(const std::string& node, const Reply<Done>& reply) {
-  const auto drain = std::make_shared<ClientDrain>(control_loop(), node);
+  const auto drain = std::make_shared<ClientDrain>(control_loop(), node, handover_limit_bytes());
   drain->finish_jobs(configuration_.settings.drain_ms, [this, &steps = *drain, reply] {
     steps.finish_publishes([this, &steps, reply] {
       steps.close(kCloseAnswerMs, [this, reply] { reply(control_loop(), {}); });
@@ -87,7 +87,8 @@ void Broker::send_clients_away() {
 
 void Broker::announce_stop() {
   if (drain_) return;
-  drain_ = std::make_shared<ClientDrain>(control_loop(), std::nullopt);
+  drain_ = std::make_shared<ClientDrain>(control_loop(), std::nullopt,
+                                         in_cluster() && store_ ? handover_limit_bytes() : 0);
   if (!hands_over_) notify_systemd("STOPPING=1");
   if (sockets_) sockets_->stop();
 }

@@ -135,15 +135,16 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // For a planned stop; see client_drain.h.
   ChannelList& channel_list() { return channel_list_; }
   RecentRequests& recent_requests() { return recent_requests_; }
-  void begin_drain() { is_draining_ = true; }
-  // New consumers then start paused.
-  bool is_draining() const {
-    return kind_ == ConnectionKind::kClient &&
-           (is_draining_ || connections_of(*loop_).drains_all());
+  void drain(std::shared_ptr<const StopTerms> terms) { stop_terms_ = std::move(terms); }
+  // Null unless the client is about to be closed. They also apply to its new consumers and gets.
+  std::shared_ptr<const StopTerms> stop_terms() const {
+    if (kind_ != ConnectionKind::kClient) return nullptr;
+    return stop_terms_ ? stop_terms_ : connections_of(*loop_).stop_terms();
   }
   // Whether a publish or a commit has not had its outcome yet.
   virtual bool has_publishes_under_way() const { return false; }
-  // Output that has not reached the peer. This costs a system call.
+  virtual void mark_output() {}
+  // Output from before mark_output() that has not reached the peer. This costs a system call.
   virtual std::uint64_t undelivered_bytes() const { return 0; }
 
   // What queues and other connections send.
@@ -277,7 +278,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Phase phase_ = Phase::kHandshake;
   std::uint8_t pauses_ = 0;
   bool interrupted_ = false;
-  bool is_draining_ = false;
+  std::shared_ptr<const StopTerms> stop_terms_;
   ChannelList channel_list_;
   RecentRequests recent_requests_;
   const std::shared_ptr<const RuntimeSettings> settings_;

@@ -22,6 +22,7 @@
 namespace leveret::server {
 
 class Connection;
+struct StopTerms;
 
 // The part of a loop that owns its client connections, of all protocols. It passes the messages
 // of other loops to them, flushes their output, and has the settings and the alarm that they share.
@@ -58,9 +59,9 @@ class LoopConnections {
   // Why publishers are blocked; empty: they are not.
   void set_alarm(const std::string& reason);
 
-  // See Connection::is_draining().
-  void drain_all() { drains_all_ = true; }
-  bool drains_all() const { return drains_all_; }
+  // See Connection::stop_terms().
+  void drain_all(std::shared_ptr<const StopTerms> terms) { stop_terms_ = std::move(terms); }
+  const std::shared_ptr<const StopTerms>& stop_terms() const { return stop_terms_; }
 
   // For the connections.
 
@@ -98,7 +99,7 @@ class LoopConnections {
   PublishAccounts accounts_;
   ConnectionCounters counters_;
   std::string alarm_;
-  bool drains_all_ = false;
+  std::shared_ptr<const StopTerms> stop_terms_;
   MonotonicMs memory_alarm_ms_ = 0;
   MonotonicMs tick_due_ = 0;  // 0: there was no tick yet
   boost::unordered_flat_map<ConnectionId, std::shared_ptr<Connection>, std::hash<ConnectionId>>

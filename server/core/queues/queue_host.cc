@@ -9,6 +9,7 @@
 #include "server/core/queues/dead_letters/dead_letter.h"
 #include "server/core/queues/delivery/delivery_count.h"
 #include "server/core/queues/delivery/queue_dispatcher.h"
+#include "server/core/queues/delivery/stop_hold.h"
 #include "server/core/queues/delivery/stream_dispatcher.h"
 #include "server/core/queues/discards/discard_keeper.h"
 #include "server/core/queues/discards/discards.h"
@@ -164,6 +165,8 @@ bool QueueHost::enqueue(const queue::Message& message, Command command) {
   if (settings().delays) return publish_delayed(message);
   if (deletion_) [[unlikely]]
     deletion_->before_publish();
+  if (stop_hold_) [[unlikely]]
+    stop_hold_->before_publish(message);
   if (QueueWatcher* watcher = queues_of(loop_).watcher()) watcher->offered(*this, message);
   EffectsLease effects(loop_);
   const Result result = command(effects.get());
@@ -228,6 +231,18 @@ bool QueueHost::relay(const protocol::WholePublish& publish) {
   statistics_.count(Count::kDeliverNoAck);
   if (taken == Receiver::Taken::kLast) pause(link->id, kPausedByOutput);
   return true;
+}
+
+void QueueHost::cancel(ConsumerId id) {
+  loop_.assert_home();
+  dispatcher_->cancel(id);
+  if (stop_hold_) stop_hold_->remove(id);
+}
+
+StopHold& QueueHost::stop_hold() {
+  loop_.assert_home();
+  if (!stop_hold_) stop_hold_ = std::make_unique<StopHold>(loop_, *this);
+  return *stop_hold_;
 }
 
 std::optional<protocol::AmqpError> QueueHost::check_owner(ConnectionId connection) const {

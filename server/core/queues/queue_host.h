@@ -28,6 +28,7 @@ namespace leveret::server {
 
 class PendingDeletion;
 class QueueDispatcher;
+class StopHold;
 class StreamHost;
 
 // A queue or stream on its loop, and the only way to it for the rest of the broker. The host gives
@@ -36,6 +37,7 @@ class StreamHost;
 //
 //   ConsumerDispatcher   consumers, deliveries and settlements, by queue type
 //   GetRequests          basic.get
+//   StopHold             withholding deliveries during a planned stop
 //   StreamHost           the log of a stream
 //   PendingDeletion      the time between the beginning of a deletion and its decision
 //   DeadlineTimer        the core's next deadline
@@ -104,7 +106,9 @@ class QueueHost final : public queue::store::StoredQueue {
   ConsumeResult consume(const Consumer& consumer, Receiver* local, std::uint16_t global_prefetch) {
     return dispatcher_->consume(consumer, local, global_prefetch);
   }
-  void cancel(ConsumerId id) { dispatcher_->cancel(id); }
+  void cancel(ConsumerId id);
+  // Created at the first call.
+  StopHold& stop_hold();
   void consume_inner(std::shared_ptr<InnerConsumer> consumer) {
     dispatcher_->consume_inner(std::move(consumer));
   }
@@ -236,6 +240,7 @@ class QueueHost final : public queue::store::StoredQueue {
   std::unique_ptr<ConsumerDispatcher> dispatcher_;  // Never null after construction.
   GetRequests gets_;
   std::unique_ptr<PendingDeletion> deletion_;
+  std::unique_ptr<StopHold> stop_hold_;
   DeadlineTimer timer_;
   queue::store::QueueStore::Key store_key_ = 0;
   int drains_ = 0;

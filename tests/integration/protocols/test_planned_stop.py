@@ -3,7 +3,8 @@ import socket
 
 import pytest
 from all_protocols import start_node  # noqa: F401
-from management import eventually
+from amqp_wire import ClosedByBroker
+from management import Api, eventually
 from shovel_tools import fill
 
 # ruff: noqa: F811
@@ -90,6 +91,74 @@ def test_a_worker_still_gets_the_reply_to_a_new_request(node, kind):
     service.publish("", "replies")
     worker.ack(worker.delivery(timeout=60).delivery_tag, multiple=True)
     assert jobs_after_restart(node) == "234"
+
+
+@pytest.mark.parametrize("no_ack", [True, False])
+def test_messages_that_cannot_wait_are_delivered(node, no_ack):
+    stored = {"delivery_mode": 2}
+    cases = [(False, {}, [stored]), (True, {}, [{}]), (True, {}, [stored, {}]), (True, {"x-max-length": 0}, [stored]),
+             (True, {"x-max-length": 3, "x-overflow": "reject-publish"}, [stored]),
+             (True, {"x-max-length-bytes": 3}, [stored]), (True, {"x-message-ttl": 0}, [stored]),
+             (True, {"x-expires": 200_000}, [stored]), (True, {}, [stored, stored | {"expiration": "200000"}])]
+    worker, publisher = start_worker(node), node.amqp()
+    consumers = [node.amqp() for _ in cases]
+    for number, (durable, arguments, _) in enumerate(cases):
+        consumers[number].consume(publisher.queue(f"q{number}", durable=durable, arguments=arguments), no_ack=no_ack)
+    begin_stop(node)
+    for number, (_, _, kinds) in enumerate(cases):
+        for body in range(10):
+            publisher.publish("", f"q{number}", b"%d" % body, **kinds[body % len(kinds)])
+        assert [int(it.body) for it in consumers[number].deliveries(10, timeout=60)] == list(range(10))
+        consumers[number].connection.close()
+    worker.ack(2, multiple=True)
+    assert jobs_after_restart(node) == "234"
+
+
+@pytest.mark.parametrize("limits", [{"max-length": 3}, {"max-length": 1000, "message-ttl": 3_600_000}])
+def test_a_limit_that_threatens_no_job_starts_none(node, limits):
+    worker = start_worker(node)
+    Api(node.daemon)("PUT", "policies/%2F/p", {"pattern": "jobs", "definition": limits})
+    begin_stop(node)
+    worker.ack(2, multiple=True)
+    worker.connection.closed_with(320, timeout=60)
+    assert jobs_after_restart(node) == "234"
+
+
+def test_a_get_that_waits_is_answered_when_its_queue_fills_up(node):
+    worker, getter = start_worker(node), node.amqp()
+    getter.queue("short", durable=True, arguments={"x-max-length": 8})
+    begin_stop(node)
+    assert getter.call("basic.get", queue="short").name == "basic.get-empty"
+    fill(worker, "short", [0])
+    getter.send("basic.get", queue="short", no_ack=True)
+    fill(worker, "short", range(1, 8))
+    assert getter.wait("basic.get-ok", timeout=60).body == b"0"
+    worker.ack(2, multiple=True)
+    assert jobs_after_restart(node) == "234"
+
+
+def test_a_persistent_mqtt_session_still_gets_qos_0(node):
+    worker, device, sensor = start_worker(node), node.mqtt("device", keep=True), node.mqtt()
+    device.subscribe("t")
+    begin_stop(node)
+    sensor.publish("t", qos=0)
+    assert device.receive()
+    worker.ack(2, multiple=True)
+    assert jobs_after_restart(node) == "234"
+
+
+def test_a_worker_that_always_has_a_transient_job_does_not_prolong_the_stop(node):
+    worker = node.amqp()
+    worker.consume(worker.queue("endless"))
+    worker.publish("", "endless")
+    node.daemon.terminate()
+    with pytest.raises(ClosedByBroker):
+        while True:
+            job = worker.delivery(timeout=60)
+            worker.publish("", "endless")
+            worker.ack(job.delivery_tag)
+    node.daemon.wait_exit()
+    assert "have not finished in time" not in node.daemon.output()
 
 
 def test_a_second_signal_skips_the_wait(node):

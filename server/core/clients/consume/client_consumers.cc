@@ -10,6 +10,7 @@
 #include "server/core/clients/questions.h"
 #include "server/core/control/loading/non_durable.h"
 #include "server/core/queues/dead_letters/dead_letter.h"
+#include "server/core/queues/delivery/stop_hold.h"
 #include "server/core/queues/inspection/tracing.h"
 #include "server/core/queues/memory/paging.h"
 #include "server/runtime/process/log_area.h"
@@ -88,9 +89,9 @@ void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consume
   // Empty: the queue was about to be deleted, and may still be there.
   using Result = std::optional<ConsumeResult>;
   const bool is_local = queue.id().loop == connection_.loop().index() && !consumer.only_takes_mail;
-  consumer.is_stopped = connection_.is_draining();
+  consumer.stop_terms = connection_.stop_terms();
   const auto question =
-      [is_stopped = consumer.is_stopped, wanted = static_cast<const Consumer&>(consumer),
+      [stop = consumer.stop_terms, wanted = static_cast<const Consumer&>(consumer),
        receiver = is_local ? &consumer : nullptr, global_prefetch,
        home = &connection_.loop().loops().at(queue.id().loop),
        no_queue = config::no_queue_error(queue.name(), connection_.client().vhost_name())](
@@ -100,7 +101,7 @@ void ClientConsumers::attach(const ReadableQueue& queue, ClientConsumer& consume
         ConsumeResult started = host->consume(wanted, receiver, global_prefetch);
         started.is_auto_delete = host->identity().auto_delete;
         started.is_exclusive = host->identity().exclusive_owner != ConnectionId();
-        if (is_stopped && !started.error) host->pause(started.id, kPausedByStop);
+        if (stop && !started.error) host->stop_hold().add(started.id, *stop);
         report_first_consumer(*home, *host);
         reply(started);
       };
@@ -181,10 +182,12 @@ void ClientConsumers::set_paused(const ClientConsumer& consumer, bool paused) co
   });
 }
 
-void ClientConsumers::set_stopped(ClientConsumer& consumer, bool stopped) const {
-  if (consumer.id == ConsumerId() || std::exchange(consumer.is_stopped, stopped) == stopped) return;
-  tell_queue(connection_.loop(), consumer.queue, [stopped, id = consumer.id](QueueHost& host) {
-    stopped ? host.pause(id, kPausedByStop) : host.resume(id, kPausedByStop);
+void ClientConsumers::set_stop_terms(ClientConsumer& consumer,
+                                     const std::shared_ptr<const StopTerms>& terms) const {
+  if (consumer.id == ConsumerId() || consumer.stop_terms == terms) return;
+  consumer.stop_terms = terms;
+  tell_queue(connection_.loop(), consumer.queue, [terms, id = consumer.id](QueueHost& host) {
+    terms ? host.stop_hold().add(id, *terms) : host.stop_hold().remove(id);
   });
 }
 
@@ -238,10 +241,20 @@ void ClientConsumers::pass_on(const ClientConsumer& consumer, MessageSeq seq, st
   connection_.loop().send(consumer.queue.loop, Task(give_back));
 }
 
-bool ClientConsumers::connection_holds_nothing() const {
-  return std::ranges::all_of(connection_.channel_list(), [](const ListedChannel& it) {
-    return static_cast<const ClientConsumers&>(it).holds_nothing();
-  });
+std::shared_ptr<const StopTerms> ClientConsumers::stop_terms_for_get(
+    const ReadableQueue& queue) const {
+  auto terms = connection_.stop_terms();
+  // A get that waits stops the whole connection. A client in the middle of its work may need the
+  // message to finish, and the messages of its other queues may not be able to wait.
+  const auto has_other_work = [&queue](const ListedChannel& listed) {
+    const auto& channel = static_cast<const ClientConsumers&>(listed);
+    return !channel.is_quiet() || channel.got_transient_from_.value_or(queue.id()) != queue.id();
+  };
+  if (!terms || std::ranges::any_of(connection_.channel_list(), has_other_work) ||
+      std::ranges::count(connection_.recent_requests().all(), queue.name(),
+                         &RecentRequests::Request::reply_to) > 0)
+    return nullptr;
+  return terms;
 }
 
 bool ClientConsumers::may_get(std::size_t held) {
@@ -260,24 +273,21 @@ bool ClientConsumers::may_get(std::size_t held) {
 
 void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
                           Callback<GetResult> then) {
-  // In a planned stop, a client gets no new job. The answer "empty" would be wrong, so it waits for
-  // the close. A client in the middle of its work may need the message to finish.
-  if (connection_.is_draining() && connection_holds_nothing() &&
-      std::ranges::count(connection_.recent_requests().all(), queue.name(),
-                         &RecentRequests::Request::reply_to) == 0)
-    return connection_.hold_input(Pause::kRefused);
   // An answer that waited for memory would keep the acknowledgements behind it from being read.
   if (!terms.no_ack && !may_get(terms.held)) return then({});
   struct Answer : GetResult {
     std::uint64_t store_key = 0;
     std::int64_t ack_timeout_ms = 0;
+    bool waits_for_stop = false;
   };
   const ClientContext& client = connection_.client();
   auto question = [no_queue = config::no_queue_error(queue.name(), client.vhost_name()), terms,
+                   stop = stop_terms_for_get(queue),
                    id = connection_.id()](QueueHost* host, const auto& reply) {
     if (host == nullptr) return reply({{no_queue}});
     if (auto refusal = host->check_taker(id, "basic.get")) return reply({{std::move(refusal)}});
     host->touch();
+    if (stop && host->stop_hold().withholds_get(*stop)) return reply({{}, 0, 0, true});
     host->get({terms.no_ack, terms.frame_max,
                [reply, terms, key = host->store_key(),
                 timeout_ms = host->ack_timeout_ms()](std::optional<queue::Got> got) {
@@ -286,8 +296,15 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
                  reply({{std::nullopt, std::move(got)}, key, timeout_ms});
                }});
   };
-  auto answered = [this, &client, queue, no_ack = terms.no_ack,
+  auto answered = [this, &connection = connection_, &client, queue, terms,
                    then = std::move(then)](const Answer& answer) {
+    // The answer "empty" would be wrong, so the client waits for the close.
+    if (answer.waits_for_stop) {
+      constexpr MonotonicMs kAgainMs = 10;
+      return connection.pause_for(kAgainMs, [this, &connection, queue, terms, then] {
+        if (connection.is_open()) get(queue, terms, then);
+      });
+    }
     if (!answer.error && !answer.got) ++counts_[Count::kGetEmpty];
     if (!answer.got) return then(answer);
     const queue::Got& got = *answer.got;
@@ -296,8 +313,9 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
       trace_delivery(loop, client.vhost_name(), client.traced_as(channel_.value), got.message,
                      queue.name(), got.redelivered);
     }
-    counts_.add_delivery(no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
-    if (no_ack) return then({std::nullopt, got, next_tag()});
+    if (!got.appended) got_transient_from_ = queue.id();
+    counts_.add_delivery(terms.no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
+    if (terms.no_ack) return then({std::nullopt, got, next_tag()});
     got_bytes_ = queue::memory_of(*got.message);
     watch(0, queue.id(), {answer.ack_timeout_ms, "", queue.name()});
     const bool elsewhere = got.appended && queue.id().loop != loop.index();

@@ -31,9 +31,9 @@ struct ClientConsumer : ConsumerState, Receiver {
   bool only_takes_mail = false;  // even from a queue on the same loop
   bool has_auto_delete_queue = false;
   bool has_exclusive_queue = false;
-  bool is_stopped = false;                         // see kPausedByStop
   bool is_limited = true;                          // by limits.consumers_per_channel
   std::optional<std::int64_t> own_ack_timeout_ms;  // empty: the queue's timeout applies
+  std::shared_ptr<const StopTerms> stop_terms;     // null: it is not in its queue's StopHold
 };
 
 struct GetResult {
@@ -85,8 +85,9 @@ class ClientConsumers : public ListedChannel {
   void remove(ConsumerKey key);
   // For a limit that the protocol applies to several consumers together.
   void set_paused(const ClientConsumer& consumer, bool paused) const;
-  // For a planned stop.
-  void set_stopped(ClientConsumer& consumer, bool stopped) const;
+  // For a planned stop. Null: the queue withholds nothing from the consumer.
+  void set_stop_terms(ClientConsumer& consumer,
+                      const std::shared_ptr<const StopTerms>& terms) const;
   // For a started consumer with terms.grants_credit. Deliveries and answers come after the call.
   void grant_credit(const ClientConsumer& consumer, const CreditGrant& grant) const;
   // `queue_timeout_ms`: see QueueHost::ack_timeout_ms().
@@ -188,7 +189,8 @@ class ClientConsumers : public ListedChannel {
   void emit(LifecycleEvent::Kind kind, const ClientConsumer& consumer) const;
   void note_rejections(Kind kind, const Entries& entries) const;
   bool may_get(std::size_t held);
-  bool connection_holds_nothing() const;
+  // Null: a planned stop must not delay this get.
+  std::shared_ptr<const StopTerms> stop_terms_for_get(const ReadableQueue& queue) const;
   // A negative timeout stands for the broker's default. Returns the timeout that applies.
   std::int64_t watch(ConsumerKey key, const QueueId& queue, AckWatch terms);
   void check_within(MonotonicMs time);
@@ -199,6 +201,7 @@ class ClientConsumers : public ListedChannel {
   const ChannelId channel_;
   const std::uint32_t generation_;
   ConsumerKey last_key_ = 0;
+  std::optional<QueueId> got_transient_from_;  // of the last such basic.get
   bool has_logged_refused_get_ = false;
   std::map<ConsumerKey, std::unique_ptr<ClientConsumer>> by_key_;
   // The keys point into the consumers. It may lack the first of by_key_, usually the only one.

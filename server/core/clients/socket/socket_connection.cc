@@ -110,7 +110,9 @@ bool SocketConnection::has_hung_up() const {
 
 std::uint64_t SocketConnection::undelivered_bytes() const {
   loop_->assert_home();
-  return output_.size() + transport_->socket().unsent_bytes();
+  const std::uint64_t end =
+      std::min(output_mark_, sent_.bytes + output_.size()) + transport_->socket().unsent_bytes();
+  return end - std::min(end, sent_.bytes);
 }
 
 void SocketConnection::end_if_hung_up() {

@@ -52,6 +52,7 @@ class SocketConnection : public Connection {
   bool has_publishes_under_way() const final {
     return in_flight_bytes_ > 0 || reader_.pace().awaits_outcomes();
   }
+  void mark_output() final { output_mark_ = sent_.bytes + output_.size(); }
   std::uint64_t undelivered_bytes() const final;
 
   // Closes the socket and ends the connection. `reason` is for the log.
@@ -237,6 +238,7 @@ class SocketConnection : public Connection {
   SocketWatchdog watchdog_{*this};
   WaitingInput waiting_input_{*this};
   Transferred received_, sent_;
+  std::uint64_t output_mark_ = 0;
   bool dirty_ = false;                   // flush() is to come
   bool published_since_report_ = false;  // then it is among ConnectionCounters::publishers
   bool fills_backlog_ = false;           // its last input has met Lag::kUnconsumed

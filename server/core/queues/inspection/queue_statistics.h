@@ -22,6 +22,10 @@ class QueueStatistics {
   void count_delivery(Count kind, bool redelivered) { unreported_.add_delivery(kind, redelivered); }
   // `change` is positive for messages that enter the store, and negative for those that leave it.
   void count_persistent(std::int64_t change) { persistent_ += change; }
+  // The stored messages, whether they are ready or not.
+  std::uint64_t persistent() const {
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(persistent_, 0));
+  }
   void set_persistent(std::uint64_t messages) { persistent_ = static_cast<std::int64_t>(messages); }
   QueueLosses& losses() {
     if (!losses_) losses_ = std::make_unique<QueueLosses>();
