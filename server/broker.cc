@@ -206,8 +206,8 @@ FilePlan Broker::load(config::StoredDefinitions& stored) {
   if (const auto& events = configuration_.settings.event_exchange; events.enabled)
     control().event_vhost = events.vhost;
   control().stores_non_durable = in_cluster();
-  control().rule_format.raise = [this] {
-    return store_->store().journal().allow_format(queue::store::kRuleFormat, /*is_urgent=*/true);
+  control().rule_format.raise = [this](std::uint32_t format) {
+    return store_->store().journal().allow_format(format, /*is_urgent=*/true);
   };
   forget_unused_discarded_queues(control(), configuration_.definitions, store_->store(), &stored);
   const Backlogs backlogs = stored_backlogs(stored, *store_);

@@ -1,6 +1,7 @@
 """Replicated brokers use the newer format of the store once every machine has said that it reads it."""
 from contextlib import suppress
 
+import pytest
 from nodes import await_same_files, connect, eventually
 
 from amqp10_wire import ACCEPTED, Client, bare, message  # isort: skip
@@ -64,3 +65,17 @@ def test_a_source_without_a_standby_takes_amqp10_messages(daemon):
     source = daemon("source").start().wait_log("Server startup complete")
     with Client(source.address) as client:
         assert client.sender("q").send(raw=AMQP10_MESSAGE) == ACCEPTED
+
+
+@pytest.mark.parametrize("rule, needed", [
+    ("flags & 4 = 4", 5), ("flags = 0x04", 5), ("CAST(at AS TIMESTAMP) > '2026-01-05T10:00:00.5+0100'", 5),
+    ("CAST(at AS TIMESTAMP) > '2026-01-05T10:00:00+01:00' AND name = 'R&D 0x1'", 4), ("jms:flags = 0x04", 4)])
+def test_a_rule_raises_the_format_if_an_older_release_would_drop_its_binding(daemon, rule, needed):
+    broker = daemon("single").configure("").start().wait_log("Server startup complete")
+    channel = connect(broker.address).channel()
+    channel.bind(channel.queue("q", durable=True), "amq.topic", "#", {"x-rule": rule})
+    broker.kill()
+    broker.start().wait_log("Server startup complete")
+    assert len(broker.api("exchanges/%2F/amq.topic/bindings/source")) == 1
+    broker.stop()
+    assert max(path.read_bytes()[VERSION_AT] for path in broker.data.glob("journal-*")) == needed

@@ -69,8 +69,10 @@ inline constexpr std::uint32_t kSharedBodyFormat = 4;
 inline constexpr std::uint32_t kJournalPageFormat = kSharedBodyFormat;
 // Also keeps older releases from definitions with rules that they would ignore or drop.
 inline constexpr std::uint32_t kRuleFormat = kSharedBodyFormat;
+// The same for rules with &, hexadecimal numbers or more UTC offsets. No record changes.
+inline constexpr std::uint32_t kMaskRuleFormat = 5;
 // The newest that this release reads.
-inline constexpr std::uint32_t kFormatVersion = kSharedBodyFormat;
+inline constexpr std::uint32_t kFormatVersion = kMaskRuleFormat;
 std::string encode_file_header(FileKind kind, std::uint32_t version = kFirstFormat);
 enum class FileHeaderCheck : std::uint8_t { kGood, kNotOurs, kNewer };
 FileHeaderCheck check_file_header(std::string_view payload, FileKind kind, std::uint32_t* version);

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "config/metadata/configured_names.h"
 #include "server/core/control/connections.h"
 #include "server/core/control/policies.h"
@@ -37,9 +39,9 @@ struct FileOrigins {
 // See rule_format.h.
 struct RuleFormat {
   // Raises the store's format if all machines can read it, and returns whether it has.
-  std::function<bool()> raise = [] { return true; };
-  bool is_raised = false;
-  bool is_requested = false;
+  std::function<bool(std::uint32_t)> raise = [](std::uint32_t) { return true; };
+  std::uint32_t raised = 0;
+  std::set<std::uint32_t> requested;
 };
 
 // What the control loop owns, as one of its parts. The operations on it stand in the headers beside

@@ -24,7 +24,8 @@ void StandbyTracker::note(const std::string& route, const Pull& pull, const Pull
   if (standby.route != route && pull.store_format < queue::store::kFormatVersion) {
     server::log_of(config::LogArea::kCluster)
         .warn(
-            "the standby {} runs an older release, and cannot read AMQP 1.0 messages. Upgrade it. "
+            "the standby {} runs an older release, which holds back newer store formats. Upgrade "
+            "it. "
             "If you remove it instead, it counts for another hour, or until this process restarts",
             pull.name);
   }

@@ -48,9 +48,11 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
   if (leaving != nullptr && leaving->deleting)
     return leaving->after_delete.push_back(control.turn.with_actor(again));
   const bool is_of_client = change.origin != config::Origin::kConfiguration;
-  if (is_of_client && !control.rule_format.is_raised && is_stored(vhost, change.binding) &&
-      has_unreadable_rule(source.spec, change.binding) && !allow_rule_format(control))
-    return wait_for_rule_format(control, again, reply);
+  if (is_of_client && !change.binding.arguments.empty() && is_stored(vhost, change.binding)) {
+    const std::uint32_t format = format_to_keep(control, source.spec, change.binding);
+    if (!allow_rule_format(control, format))
+      return wait_for_rule_format(control, format, again, reply);
+  }
   Turn& turn = control.turn;
   const std::size_t changes_before = turn.change_count();
   if (is_of_client && source.spec.router.conflict == config::Conflict::kLatest) {
@@ -123,10 +125,10 @@ bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& bindin
   if ((is_new || adopted) && is_stored(vhost, binding))
     control.turn.record(put_change(vhost, binding));
   if (!is_new) return false;
-  if (!binding.arguments.empty() && !control.rule_format.is_raised && is_stored(vhost, binding)) {
+  if (!binding.arguments.empty() && is_stored(vhost, binding)) {
     const exchange::ExchangeSpec& source = vhost.exchanges.at(binding.source).spec;
-    if (applies_extra_rule(routing_type(source), binding) || has_unreadable_rule(source, binding))
-      request_rule_format(control);
+    if (applies_extra_rule(routing_type(source), binding)) request_rule_format(control);
+    request_rule_format(control, format_to_keep(control, source, binding));
   }
   note_exchange_used(control, vhost, binding.source);
   emit_binding_event(control.turn, LifecycleEvent::Kind::kBindingCreated, vhost, binding);

@@ -144,7 +144,7 @@ void declare_exchange(Control& control, const ExchangeDeclaration& wanted,
     config::RouterSettings router;
     config::read_router_arguments(protocol::FieldTable(wanted.arguments), &router);
     if (router.conflict >= config::Conflict::kShare && !allow_rule_format(control))
-      return wait_for_rule_format(control, again, reply);
+      return wait_for_rule_format(control, queue::store::kRuleFormat, again, reply);
   }
   const auto after_old_keys = [&control, reply, again](const ErrorResult& error) {
     error ? reply(control.loop, error) : again();
