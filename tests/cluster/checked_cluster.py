@@ -21,11 +21,12 @@ class MovingLoad(Load):
     def __init__(self, nodes, *rest):
         super().__init__(None, *rest)
         self.nodes = nodes
+        self.node_rng = random.Random(f"{self.name}/nodes")
         # Any node may be the one that goes.
         self.crashing.set()
 
     def connect(self):
-        self.connections.append(BulkConnection(random.choice(self.nodes).address))
+        self.connections.append(BulkConnection(self.node_rng.choice(self.nodes).address))
         return self.connections[-1]
 
 

@@ -269,9 +269,11 @@ def read(node, queue, count=None, **options):
 
 def await_service(nodes, limit=PATIENCE):
     """Until a client of one of these nodes has a persistent message confirmed."""
+    rng = random.Random(1)
+
     def serves():
         try:
-            connection = connect(random.choice(nodes).address)
+            connection = connect(rng.choice(nodes).address)
         except BROKEN:
             return False
         try:

@@ -24,7 +24,7 @@ from checked_cluster import CheckedCluster
 
 class Upgrade(CheckedCluster):
     def __init__(self, directory, options):
-        super().__init__(Cluster(directory, election_timeout=options.election_timeout), random.Random())
+        super().__init__(Cluster(directory, election_timeout=options.election_timeout), random.Random(1))
         self.old_binary, self.new_binary = options.old_binary, options.new_binary
         for node in self.nodes:
             node.binary = options.old_binary

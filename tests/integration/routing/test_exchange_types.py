@@ -1,4 +1,5 @@
 """Exchange types that choose one destination: x-consistent-hash, x-random, x-local-random, x-modulus-hash."""
+import itertools
 import os
 import signal
 import subprocess
@@ -13,6 +14,20 @@ TYPES = [HASH, "x-random", "x-local-random", "x-modulus-hash"]
 BETTER = pytest.mark.better
 ANY_TYPE = [HASH] + [pytest.param(type_, marks=BETTER) for type_ in TYPES[1:]]
 REFUSED = "PRECONDITION_FAILED - "
+
+
+@pytest.fixture
+def name(name, request):
+    """Names that are the same in each run, because the hash exchanges choose by the names of their destinations."""
+    numbers = itertools.count()
+
+    def make(suffix="x"):
+        made = f"wire-{request.node.originalname}-{next(numbers)}-{suffix}"
+        name.also(made)
+        return made
+
+    make.also = name.also
+    return make
 
 
 def key_for(type_, weight="1"):
@@ -68,9 +83,9 @@ def test_a_key_keeps_its_queue(channel, connect, name, type_):
 @pytest.mark.parametrize("type_", ["x-random", "x-local-random"])
 def test_chance_decides_anew_for_every_message(channel, name, type_):
     exchange, queues = bound(channel, name, type_)
-    where = owners(channel, exchange, queues, [("the same key", {})] * 300)
+    where = owners(channel, exchange, queues, [("the same key", {})] * 600)
     for queue in queues:
-        assert 50 < where.count(queue) < 150
+        assert 100 < where.count(queue) < 300
 
 
 def test_load_follows_the_weights(channel, name):
@@ -272,11 +287,11 @@ def test_exchanges_are_destinations(channel, name, type_):
         groups.append([channel.queue(name("q")) for _ in range(2)])
         for queue in groups[-1]:
             channel.bind(queue, fanout)
-    for key, _ in by_keys(100):
+    for key, _ in by_keys(200):
         channel.publish(exchange, key, b"m")
     channel.sync()
     counts = [[channel.ready(queue) for queue in group] for group in groups]
-    assert counts[0][0] + counts[1][0] == 100 and min(counts[0][0], counts[1][0]) > 20
+    assert counts[0][0] + counts[1][0] == 200 and min(counts[0][0], counts[1][0]) > 40
     assert all(a == b for a, b in counts)
 
 

@@ -76,7 +76,7 @@ def test_a_dead_letter_does_not_go_down_with_the_queue_it_comes_to(daemon, conne
     for i in range(AT_ONCE):
         deleting[i].send("queue.delete", queue=f"target{i}", if_empty=True)
         rejecting[i].reject(tags[i], requeue=False)
-    time.sleep(random.random() * 0.001 + moment_ms * 0.001)
+    time.sleep(random.Random(moment_ms).random() * 0.001 + moment_ms * 0.001)
     kill(daemon)
     daemon.start()
     (probe,) = channels(connect, daemon, 1)

@@ -9,13 +9,13 @@ HASH, MODULUS, RANDOM, LOCAL = "x-consistent-hash", "x-modulus-hash", "x-random"
 BINDING_KEYS = {HASH: "1", MODULUS: "any", RANDOM: "any", LOCAL: ""}
 
 
-def bound(broker, kind, weights=None, **arguments):
-    """An exchange and its queues."""
+def bound(broker, kind, weights=None, prefix=None, **arguments):
+    """An exchange and its queues. With a `prefix`, their names and so their hashes are the same in each run."""
     exchange = broker.exchange(kind, arguments={key.replace("_", "-"): value
                                                 for key, value in arguments.items()})
     queues = []
     for key in weights or [BINDING_KEYS[kind]] * 3:
-        queues.append(broker.queue())
+        queues.append(broker.queue(prefix and f"{prefix}-{len(queues)}"))
         broker.bind(queues[-1], exchange, key)
     return exchange, queues
 
@@ -60,9 +60,9 @@ def a_key_keeps_its_queue(kind):
 def chance_decides_for_each_message(kind):
     def check(broker):
         exchange, queues = bound(broker, kind)
-        where = owners(broker, exchange, queues, [("the same key", {})] * 300)
+        where = owners(broker, exchange, queues, [("the same key", {})] * 600)
         for queue in queues:
-            same("a fair share", 50 < where.count(queue) < 150 or where.count(queue), True)
+            same("a fair share", 100 < where.count(queue) < 300 or where.count(queue), True)
 
     return check
 
@@ -121,7 +121,7 @@ for each in (HASH, MODULUS, RANDOM):
 
 @scenario(HASH, plugin=HASH)
 def load_follows_the_weights(broker):
-    exchange, queues = bound(broker, HASH, ("1", "3"))
+    exchange, queues = bound(broker, HASH, ("1", "3"), prefix="weighted")
     share = owners(broker, exchange, queues, by_keys(4000)).count(queues[0])
     same("a quarter", 850 < share < 1150 or share, True)
 
@@ -156,7 +156,7 @@ def the_weight_is_an_integer_from_one_on(broker):
 
 @scenario(HASH, plugin=HASH)
 def a_header_is_hashed_instead_of_the_key(broker):
-    exchange, queues = bound(broker, HASH, hash_header="who")
+    exchange, queues = bound(broker, HASH, prefix="by-header", hash_header="who")
     messages = [(f"key {number}", {"headers": {"who": f"customer {number % 10}"}})
                 for number in range(100)]
     where = owners(broker, exchange, queues, messages)
@@ -176,7 +176,7 @@ def messages_without_what_is_hashed_are_all_in_one_queue(broker):
 def a_property_is_hashed_instead_of_the_key(broker):
     for name, value in (("message_id", "value {}".format), ("correlation_id", "value {}".format),
                         ("timestamp", lambda number: 1700000000 + number)):
-        exchange, queues = bound(broker, HASH, hash_property=name)
+        exchange, queues = bound(broker, HASH, prefix=f"by-{name}", hash_property=name)
         messages = [(f"key {number}", {name: value(number % 10)}) for number in range(100)]
         where = owners(broker, exchange, queues, messages)
         same("values keep their queue", where, where[:10] * 10)
