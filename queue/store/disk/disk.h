@@ -67,6 +67,9 @@ class File {
   virtual DiskFailure allocate(std::uint64_t size) = 0;
   virtual DiskFailure truncate(std::uint64_t size) = 0;
   virtual DiskResult<std::uint64_t> size() = 0;
+  // The disk space that the file takes, which is less than its size if it is sparse or compressed.
+  // ZFS counts a change only after some seconds. Empty: unknown.
+  virtual std::optional<std::uint64_t> occupied_bytes() { return std::nullopt; }
   // The file system knows that nothing was ever written from this offset on, so those bytes are
   // zeros. UINT64_MAX: it does not tell. Ask before reading, since cached zeros count as written.
   virtual std::uint64_t unwritten_from() { return UINT64_MAX; }
@@ -93,6 +96,7 @@ class Disk {
     std::uint64_t free = 0;               // bytes that this process may take
     std::uint64_t total = 0;              // of the file system
     std::uint64_t file_max = UINT64_MAX;  // bytes that this process may give one file
+    std::uint64_t copies = 1;             // A write needs this many times its size for a while.
   };
   virtual DiskResult<Space> space() = 0;
   // What is written over something goes to another place, and needs space for that: btrfs, ZFS,

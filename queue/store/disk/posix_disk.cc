@@ -148,6 +148,12 @@ class PosixFile final : public File {
     return static_cast<std::uint64_t>(now.st_size);
   }
 
+  std::optional<std::uint64_t> occupied_bytes() override {
+    struct stat now {};
+    if (::fstat(fd(), &now) != 0) return std::nullopt;
+    return static_cast<std::uint64_t>(now.st_blocks) * S_BLKSIZE;
+  }
+
   std::uint64_t unwritten_from() override {
     for (off_t hole = 0;;) {
       const off_t data = ::lseek(fd(), hole, SEEK_DATA);

@@ -1,9 +1,23 @@
 #include "queue/store/disk/reserve.h"
 
 #include <algorithm>
+#include <random>
 #include <utility>
+#include <vector>
 
 namespace leveret::queue::store {
+namespace {
+
+// No file system can compress or deduplicate these bytes.
+DiskFailure write_random_bytes(File& file, std::uint64_t from, std::uint64_t end) {
+  std::mt19937_64 random(std::random_device{}());
+  std::vector<std::uint64_t> words((end - from) / sizeof(std::uint64_t) + 1);
+  std::ranges::generate(words, std::ref(random));
+  const iovec part{words.data(), end - from};
+  return file.write_at(from, {&part, 1});
+}
+
+}  // namespace
 
 bool Reserve::open() {
   if (file_) return true;
@@ -12,8 +26,21 @@ bool Reserve::open() {
   const auto size = (*found)->size();
   if (!size) return false;
   file_ = std::move(*found);
-  size_ = *size;
+  // An older release, a crash or a copy of the directory may have left a sparse file.
+  const std::uint64_t occupied = file_->occupied_bytes().value_or(*size);
+  size_ = occupied < *size ? occupied - occupied % part() : *size;
   return true;
+}
+
+DiskFailure Reserve::occupy(std::uint64_t size) {
+  const auto before = file_->occupied_bytes();
+  if (auto error = file_->allocate(size)) return error;
+  const auto after = file_->occupied_bytes();
+  if (!before || !after || *after >= *before + (size - size_) / 2) return std::nullopt;
+  // The file system has only made the file longer, as ZFS does.
+  DiskFailure error = write_random_bytes(*file_, size_, size);
+  if (error) file_->truncate(size_);
+  return error;
 }
 
 DiskFailure Reserve::grow() {
@@ -25,7 +52,7 @@ DiskFailure Reserve::grow() {
   constexpr std::uint64_t kBlockBytes = 4096;
   for (std::uint64_t step = part(); size_ < bytes_;) {
     const std::uint64_t size = std::min(bytes_, (size_ / step + 1) * step);
-    DiskFailure error = file_->allocate(size);
+    DiskFailure error = occupy(size);
     if (error && (!error->disk_full() || step <= kBlockBytes)) return error;
     if (error) {
       step /= 2;

@@ -41,6 +41,8 @@ class Reserve {
   // Opens what an earlier process has left; false: nothing.
   bool open() LV_REQUIRES(mutex_);
   bool shrink_to(std::uint64_t size) LV_REQUIRES(mutex_);
+  // Takes the space from size_ up to `size`, or none of it.
+  DiskFailure occupy(std::uint64_t size) LV_REQUIRES(mutex_);
   DiskFailure grow() LV_REQUIRES(mutex_);
 
   Disk& disk_;

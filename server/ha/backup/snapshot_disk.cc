@@ -34,6 +34,7 @@ class WatchedFile final : public File {
   DiskFailure sync() override { return local_->sync(); }
   void drop_cache(std::uint64_t end) override { local_->drop_cache(end); }
   DiskResult<std::uint64_t> size() override { return local_->size(); }
+  std::optional<std::uint64_t> occupied_bytes() override { return local_->occupied_bytes(); }
   std::uint64_t unwritten_from() override { return local_->unwritten_from(); }
 
  private:

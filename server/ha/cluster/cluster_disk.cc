@@ -125,7 +125,8 @@ DiskResult<Disk::Space> ClusterDisk::space_without(std::uint64_t kept, std::uint
   space->free = std::min(space->free, most);
   const Lock lock(mutex_);
   // A pending change takes space twice: in the log and in its file.
-  space->free -= std::min(space->free, kept + 2 * (recorded_ - applied_));
+  space->copies = 2;
+  space->free -= std::min(space->free, kept + space->copies * (recorded_ - applied_));
   return space;
 }
 
@@ -139,7 +140,7 @@ DiskResult<Disk::Space> ClusterDisk::space() {
 DiskFailure ClusterDisk::check_space(const std::string& name, std::uint64_t bytes) {
   const bool can_wait = name.starts_with("segment-") || name.starts_with("stream-");
   const auto available = can_wait ? space() : space_without(2 * sizes_.checkpoint, UINT64_MAX);
-  if (!available || available->free >= 2 * bytes) return std::nullopt;
+  if (!available || available->free >= available->copies * bytes) return std::nullopt;
   return queue::store::disk_error("write", name, ENOSPC);
 }
 
