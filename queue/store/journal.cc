@@ -178,6 +178,23 @@ DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create_in_need(std::uint
   return created;
 }
 
+// Other records may have taken a part of what set_aside() had allocated for this batch.
+bool Journal::pool_unused_space(std::uint64_t least_bytes) {
+  const std::uint64_t rest = current_ ? current_->size - current_->end : 0;
+  const std::uint64_t ahead = next_ ? next_->size - next_->end : 0;
+  const auto space = disk_.space();
+  if (!space || space->free + rest + ahead < least_bytes) return false;
+  if (rest > 0) {
+    if (current_->file->truncate(current_->end)) return false;
+    current_->size = current_->end;
+    room_ = 0;
+  }
+  if (!next_) return rest > 0;
+  if (next_->file->allocate(next_->end + least_bytes)) return false;
+  next_->size = next_->end + least_bytes;
+  return true;
+}
+
 DiskFailure Journal::cut_torn() {
   if (!current_ || current_->torn_end <= current_->end) return std::nullopt;
   if (auto error = current_->file->truncate(current_->end)) return error;
@@ -200,6 +217,8 @@ bool Journal::rotate(std::uint64_t least_bytes, Appended* result) {
     // larger than a file. The latter goes before the prepared file, but numbers must rise.
     auto created = create_in_need(least_bytes);
     if (!created) {
+      if (created.error().disk_full() && pool_unused_space(least_bytes))
+        return rotate(least_bytes, result);
       *result = not_appended(created.error());
       return false;
     }

@@ -186,6 +186,9 @@ class Journal {
   }
   // The current file takes no more.
   bool rotate(std::uint64_t least_bytes, Appended* result) LV_REQUIRES(mutex_);
+  // On a full disk, moves the unused space of the current file to the next one, if a batch of this
+  // size then fits. True: rotate() can try again.
+  bool pool_unused_space(std::uint64_t least_bytes) LV_REQUIRES(mutex_);
   // What an earlier write has left behind the end of the current file goes.
   DiskFailure cut_torn() LV_REQUIRES(mutex_);
   // What the journal itself has to say, for notes_.

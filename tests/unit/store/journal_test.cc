@@ -59,6 +59,17 @@ TEST_F(JournalTest, ClaimedMovesFitAfterAnotherProgramHasFilledTheDisk) {
   }
 }
 
+TEST_F(JournalTest, ABatchGetsTheUnusedSpaceOfBothFilesOnAFullDisk) {
+  ASSERT_EQ(append(1).outcome, Outcome::kWritten);
+  ASSERT_TRUE(journal_.prepare());
+  disk_.set_capacity(disk_.bytes_used());
+  EXPECT_EQ(append(2 * kFileBytes).outcome, Outcome::kNoSpace);
+  EXPECT_GT(journal_.room(), kFileBytes / 2);
+  EXPECT_EQ(append(3 * kFileBytes / 2).outcome, Outcome::kWritten);
+  ASSERT_TRUE(journal_.sync());
+  EXPECT_EQ(after_power_cut(), "1:m 3:mmmmmmmm");
+}
+
 TEST_F(JournalTest, SpaceThatWasSetAsideIsGivenBack) {
   Journal journal(disk_, {kFileBytes, [this] { return salt_++; }, kFileBytes}, 1);
   ASSERT_TRUE(journal.set_aside(100 * kFileBytes));
