@@ -22,6 +22,18 @@ struct Reservation {
   std::uint64_t body_bytes = 0;
 };
 
+// The unacked messages that a commit removes from a queue.
+struct Removal {
+  Reservation all;
+  Reservation of_consumers;  // Their consumers will take ready messages in their place.
+};
+
+// What a length limit grants to one commit.
+struct CommitRoom {
+  Reservation reserved;
+  Reservation replacing;  // the part of its messages that takes the place of removed ones
+};
+
 // The result of a basic.get.
 struct Got {
   MessageSeq seq;

@@ -44,10 +44,10 @@ class MessageQueue {
   }
 
   // See LengthLimits::reserve().
-  std::optional<Reservation> reserve(std::span<const Message* const> messages, MonotonicMs now,
-                                     Effects* effects) {
+  std::optional<CommitRoom> reserve(std::span<const Message* const> messages,
+                                    const Removal& removal, MonotonicMs now, Effects* effects) {
     anticipate_deliveries(now, effects);
-    return limits_.reserve(messages);
+    return limits_.reserve(messages, removal);
   }
   // As publish_unwritten(), but the result is never kRejected.
   PublishResult publish_reserved(const MessageRef& message, MonotonicMs now, Effects* effects) {

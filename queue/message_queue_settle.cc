@@ -142,6 +142,9 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
                               settings.groups_take_turns() != parts_.settings.groups_take_turns();
   const bool deduplication_changed = settings.deduplicates != parts_.settings.deduplicates;
   const bool had_retries = has_retries(parts_.settings);
+  if (settings.max_length != parts_.settings.max_length ||
+      settings.max_length_bytes != parts_.settings.max_length_bytes)
+    parts_.tolerated = {};
   parts_.settings = settings;
   held_.review_pause();
   if (parts_.settings.paused) parts_.held_back = false;

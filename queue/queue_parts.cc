@@ -27,9 +27,11 @@ QueueParts::~QueueParts() {
 }
 
 bool QueueParts::exceeds_limits() const {
-  return (settings.max_length && ready.size() > static_cast<std::uint64_t>(*settings.max_length)) ||
+  return (settings.max_length &&
+          ready.size() > static_cast<std::uint64_t>(*settings.max_length) + tolerated.count) ||
          (settings.max_length_bytes &&
-          ready.body_bytes() > static_cast<std::uint64_t>(*settings.max_length_bytes));
+          ready.body_bytes() >
+              static_cast<std::uint64_t>(*settings.max_length_bytes) + tolerated.body_bytes);
 }
 
 const Entry* QueueParts::load_oldest(std::size_t level, Effects* effects) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "queue/command_types.h"
 #include "queue/containers/deduplication.h"
 #include "queue/containers/sparse_seq_set.h"
 #include "queue/containers/unacked_messages.h"
@@ -59,6 +60,8 @@ struct QueueParts {
   // A consumer would have all that is ready, but may not yet, for the store's sake or a hold.
   // Until then it is neither too much nor expired.
   bool held_back = false;
+  // The ready messages may exceed the limits by this much; see LengthLimits::use_reservation().
+  Reservation tolerated;
   std::uint64_t last_seq = 0;
   MonotonicMs last_used = 0;
 };

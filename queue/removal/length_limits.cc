@@ -3,6 +3,17 @@
 #include <algorithm>
 
 namespace leveret::queue {
+namespace {
+
+std::uint64_t excess_over(std::optional<std::int64_t> max, std::uint64_t value) {
+  return max ? value - std::min(value, static_cast<std::uint64_t>(*max)) : 0;
+}
+
+Reservation with_message(const Reservation& room, const Message& message) {
+  return {room.count + 1, room.body_bytes + message.body_size()};
+}
+
+}  // namespace
 
 void LengthLimits::enforce(Effects* effects) {
   if (expendable_ && !trim_expendable(effects)) return;
@@ -24,23 +35,19 @@ void LengthLimits::enforce(Effects* effects) {
   }
 }
 
-bool LengthLimits::would_overflow(std::uint64_t count, std::uint64_t body_bytes) const {
-  const auto exceeds = [](std::optional<std::int64_t> max, std::uint64_t value) {
-    return max && value > static_cast<std::uint64_t>(*max);
-  };
-  count += reserved_.count;
-  body_bytes += reserved_.body_bytes;
+bool LengthLimits::would_overflow(std::optional<std::uint64_t> count,
+                                  std::optional<std::uint64_t> body_bytes) const {
   // What only the store holds back is as good as delivered.
   const std::uint64_t delivered =
       parts_.held_back ? parts_.consumers.would_take(parts_.ready.size()) : 0;
-  if (exceeds(parts_.settings.max_length,
-              parts_.ready.size() - delivered + parts_.dead.size() + count))
-    return true;
-  const std::uint64_t bytes = parts_.ready.body_bytes() + parts_.dead.body_bytes() + body_bytes;
-  if (!exceeds(parts_.settings.max_length_bytes, bytes)) return false;
-  const std::uint64_t excess =
-      bytes - static_cast<std::uint64_t>(*parts_.settings.max_length_bytes);
-  return !parts_.ready.front_holds(delivered, excess);
+  const std::uint64_t length =
+      parts_.ready.size() - delivered + parts_.dead.size() + reserved_.count;
+  if (count && excess_over(parts_.settings.max_length, length + *count) > 0) return true;
+  if (!body_bytes) return false;
+  const std::uint64_t bytes =
+      parts_.ready.body_bytes() + parts_.dead.body_bytes() + reserved_.body_bytes;
+  const std::uint64_t excess = excess_over(parts_.settings.max_length_bytes, bytes + *body_bytes);
+  return excess > 0 && !parts_.ready.front_holds(delivered, excess);
 }
 
 bool LengthLimits::admits_waiting(std::uint64_t body_bytes) const {
@@ -50,8 +57,36 @@ bool LengthLimits::admits_waiting(std::uint64_t body_bytes) const {
          (parts_.ready.empty() && parts_.dead.size() == 0 && !would_overflow(1, 1));
 }
 
-std::optional<Reservation> LengthLimits::reserve(std::span<const Message* const> messages) {
-  if (keeps_too_much()) return std::nullopt;
+void LengthLimits::count_removal(SettleKind kind, std::span<const MessageSeq> seqs,
+                                 Removal* removal) const {
+  if (!rule_of(kind).removes()) return;
+  // Dead letters that cannot leave would pile up without bound.
+  if (rule_of(kind).fate == Fate::kDeadLetter &&
+      (keeps_too_much() || excess_over(parts_.settings.max_length, parts_.dead.size()) > 0 ||
+       excess_over(parts_.settings.max_length_bytes, parts_.dead.body_bytes()) > 0))
+    return;
+  for (const MessageSeq seq : seqs) {
+    const Unacked* unacked = parts_.unacked.find(seq.value);
+    if (unacked == nullptr) continue;
+    removal->all = with_message(removal->all, *unacked->entry.message);
+    if (parts_.consumers.find(unacked->consumer) != nullptr)
+      removal->of_consumers = with_message(removal->of_consumers, *unacked->entry.message);
+  }
+}
+
+std::optional<CommitRoom> LengthLimits::reserve(std::span<const Message* const> messages,
+                                                const Removal& removal) {
+  Reservation added;
+  for (const Message* message : messages) added = with_message(added, *message);
+  // Refusing a commit that adds nothing would not help, because its deliveries would return.
+  const bool adds_count = added.count > removal.all.count;
+  const bool adds_bytes = added.body_bytes > removal.all.body_bytes || removal.all.count == 0;
+  if (keeps_too_much() && (adds_count || adds_bytes)) return std::nullopt;
+  const Reservation replacing{adds_count ? removal.of_consumers.count : added.count,
+                              adds_bytes ? removal.of_consumers.body_bytes : added.body_bytes};
+  const auto growth = [](bool adds, std::uint64_t amount, std::uint64_t replaced) {
+    return adds ? std::optional(amount - std::min(amount, replaced)) : std::nullopt;
+  };
   // Messages that a consumer takes at once need no room afterwards.
   const std::uint64_t earlier = parts_.ready.size() + reserved_.count;
   const std::uint64_t taken =
@@ -61,8 +96,10 @@ std::optional<Reservation> LengthLimits::reserve(std::span<const Message* const>
   if (refuses_for_good()) staying = {waiting_count_, waiting_bytes_};
   Reservation all;
   for (const Message* message : messages) {
-    const Reservation with{staying.count + 1, staying.body_bytes + message->body_size()};
-    if (may_refuse() && would_overflow(with.count, with.body_bytes) &&
+    const Reservation with = with_message(staying, *message);
+    if (may_refuse() &&
+        would_overflow(growth(adds_count, with.count, replacing.count),
+                       growth(adds_bytes, with.body_bytes, replacing.body_bytes)) &&
         !(message->persistent() && may_have_expendable()))
       return std::nullopt;
     if (passing > 0) {
@@ -70,15 +107,28 @@ std::optional<Reservation> LengthLimits::reserve(std::span<const Message* const>
       continue;
     }
     staying = with;
-    all = {all.count + 1, all.body_bytes + message->body_size()};
+    all = with_message(all, *message);
   }
   reserved_ = {reserved_.count + all.count, reserved_.body_bytes + all.body_bytes};
-  return all;
+  return CommitRoom{all, replacing};
 }
 
-void LengthLimits::cancel_reservation(const Reservation& reservation) {
-  reserved_.count -= reservation.count;
-  reserved_.body_bytes -= reservation.body_bytes;
+void LengthLimits::cancel_reservation(const CommitRoom& room) {
+  reserved_.count -= room.reserved.count;
+  reserved_.body_bytes -= room.reserved.body_bytes;
+}
+
+void LengthLimits::use_reservation(const CommitRoom& room) {
+  cancel_reservation(room);
+  shrink_tolerance();
+  parts_.tolerated.count += room.replacing.count;
+  parts_.tolerated.body_bytes += room.replacing.body_bytes;
+}
+
+void LengthLimits::shrink_tolerance() {
+  auto& [count, bytes] = parts_.tolerated;
+  count = std::min(count, excess_over(parts_.settings.max_length, parts_.ready.size()));
+  bytes = std::min(bytes, excess_over(parts_.settings.max_length_bytes, parts_.ready.body_bytes()));
 }
 
 bool LengthLimits::make_room_for(const Entry& entry, Effects* effects) {

@@ -7,6 +7,7 @@
 
 #include "queue/command_types.h"
 #include "queue/removal/expendable_messages.h"
+#include "queue/settlement.h"
 
 namespace leveret::queue {
 
@@ -20,6 +21,8 @@ class LengthLimits {
   // False: the new entry is refused. MessageQueue::publish_unwritten() explains `past_limits`.
   bool admit(const Entry& entry, bool past_limits, Effects* effects) {
     if (keeps_too_much()) return false;
+    if ((parts_.tolerated.count | parts_.tolerated.body_bytes) != 0) [[unlikely]]
+      shrink_tolerance();
     // RabbitMQ looks at the limit before it looks for a consumer when publishes are refused, and
     // after when the head is dropped.
     if (parts_.settings.overflow == config::Overflow::kDropHead ||
@@ -32,24 +35,30 @@ class LengthLimits {
   }
   // Drops the ready messages that exceed a limit.
   void enforce(Effects* effects);
+  bool has_limit() const { return parts_.settings.max_length || parts_.settings.max_length_bytes; }
   // Whether it could ever refuse a message.
   bool may_refuse() const {
-    return parts_.settings.overflow != config::Overflow::kDropHead &&
-           (parts_.settings.max_length || parts_.settings.max_length_bytes);
+    return parts_.settings.overflow != config::Overflow::kDropHead && has_limit();
   }
-  // If this is false, the queue accepts any number of messages.
-  bool limits_admission() const { return may_refuse() || keeps_too_much(); }
+  // If this is false, the queue keeps any number of messages.
+  bool limits_admission() const { return has_limit() || keeps_too_much(); }
   // Whether a limit would keep it out, and nothing become of it: reject-publish-dlx passes it on.
   bool would_refuse(const Message& message) const {
     if (!refuses_for_good()) return keeps_too_much();
     return would_overflow(message) && !(message.persistent() && may_have_expendable());
   }
 
-  // For messages that enter together or not at all.
-  // Returns nothing if admit() would refuse one of them. Otherwise the room is kept from other
-  // messages until cancel_reservation().
-  std::optional<Reservation> reserve(std::span<const Message* const> messages);
-  void cancel_reservation(const Reservation& reservation);
+  // Adds what this settlement of a commit will remove from the queue.
+  void count_removal(SettleKind kind, std::span<const MessageSeq> seqs, Removal* removal) const;
+  // For the messages of a commit, which enter together or not at all. Returns nothing if the commit
+  // adds more than it removes, and its result exceeds a limit that refuses messages. Otherwise the
+  // room is kept from other messages until one of the next two functions is called.
+  std::optional<CommitRoom> reserve(std::span<const Message* const> messages,
+                                    const Removal& removal);
+  void cancel_reservation(const CommitRoom& room);
+  // The messages enter next. Those that replace removed ones push no other message out, so the
+  // queue may exceed its limit by them until it has delivered as much.
+  void use_reservation(const CommitRoom& room);
   // So many messages wait elsewhere for room in this queue. New ones cannot take that room.
   void set_waiting(std::uint64_t count, std::uint64_t body_bytes, bool for_disk = false) {
     waiting_awaits_disk_ = for_disk;
@@ -85,7 +94,11 @@ class LengthLimits {
       return would_overflow(waiting_count_ + 1, waiting_bytes_ + message.body_size());
     return would_overflow(1, message.body_size());
   }
-  bool would_overflow(std::uint64_t count, std::uint64_t body_bytes) const;
+  // An empty argument leaves that limit out.
+  bool would_overflow(std::optional<std::uint64_t> count,
+                      std::optional<std::uint64_t> body_bytes) const;
+  // Gives up the part of QueueParts::tolerated that the ready messages no longer use.
+  void shrink_tolerance();
   // Dead letters whose rules are too costly wait in memory. Dropping the head would only add more.
   bool keeps_too_much() const {
     constexpr std::uint64_t kKeptBytesMax = std::uint64_t{8} << 20;

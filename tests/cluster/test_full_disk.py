@@ -54,6 +54,20 @@ def fill_up_to(path, free):
         os.posix_fallocate(file.fileno(), file.tell(), shutil.disk_usage(path.parent).free - free)
 
 
+def test_a_commit_needs_space_in_the_log_and_in_the_journal(on_small_disks):
+    leader = on_small_disks.leader()
+    publish(leader, "q", [1])
+    channel = connect(leader.address).channel()
+    channel.call("tx.select")
+    for _ in range(30):
+        channel.publish("", "q", bytes(1_000_000), delivery_mode=2)
+    channel.call("basic.qos")
+    fill_up_to(leader.data / "filler", 60_000_000)
+    channel.refused("tx.commit", 311)
+    publish(leader, "q", [2])
+    assert read(leader, "q") == [1, 2]
+
+
 def test_the_alarm_names_the_node_whose_disk_is_full(on_small_disks):
     leader, (follower, other) = on_small_disks.leader(), on_small_disks.followers()
     for full in (follower, leader):

@@ -351,6 +351,14 @@ class Channel:
         self.send(name, **arguments)
         return self.closed_with(code, text, name)
 
+    def commit_result(self):
+        """Wait for the answer to tx.commit. Returns 200, or the code with which the broker closes the channel."""
+        answer = self.wait("tx.commit-ok", "channel.close", timeout=60)
+        if answer.name == "tx.commit-ok":
+            return 200
+        self.connection.answer_close(self.number, answer)
+        return answer.reply_code
+
     def close(self):
         self.call("channel.close", reply_code=200, reply_text="bye")
 

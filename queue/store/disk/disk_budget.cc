@@ -36,6 +36,19 @@ bool DiskBudget::fits_journal(std::uint64_t total) const {
   return left.free > total + journal_.file_bytes() && left.file_max / 2 > total;
 }
 
+bool DiskBudget::fits_commit(std::uint64_t bytes, std::uint64_t total) const {
+  // With copy-on-write, the room in a file may not exist. The reserve can make up for this much.
+  constexpr std::uint64_t kLentBytes = std::uint64_t{64} * 1024;
+  if (total <= std::max(journal_.room() / 2, journal_.next_room()) &&
+      (!copies_on_write_ || total <= kLentBytes))
+    return true;
+  if (is_full()) return false;
+  // The other claims count twice, because each may leave the rest of a file unused.
+  const Disk::Space left = space();
+  return left.free / left.copies > 2 * total - bytes + journal_.file_bytes() &&
+         left.file_max / 2 > total;
+}
+
 std::uint64_t DiskBudget::written_at_most(DiskUse use, std::uint64_t bytes) const {
   // A saved state writes a message that is under way once more; see HeldRecords. The next journal
   // file always has room for twice a small amount.
@@ -52,6 +65,8 @@ bool DiskBudget::fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) con
       const Disk::Space left = space();
       return left.free > total + journal_.file_bytes() && left.file_max / 2 > bytes;
     }
+    case DiskUse::kCommit:
+      return fits_commit(bytes, total);
     case DiskUse::kStream:
       return space().free > total + stream_floor_;
     case DiskUse::kMove:

@@ -13,6 +13,7 @@ namespace leveret::queue::store {
 enum class DiskUse : std::uint8_t {
   kOptional,        // a discarded message that is kept
   kPublish,         // Its publisher is also blocked by the disk alarm.
+  kCommit,          // the messages of a transaction, which may have arrived before the alarm
   kStream,          // messages of a stream that leave the journal for its own files
   kMove,            // a dead letter, a delayed message that is due, or a changed message
   kReturn,          // the delivery count of a returned message
@@ -26,7 +27,10 @@ class DiskBudget {
  public:
   // Both must outlive it.
   DiskBudget(Disk& disk, Journal& journal, std::uint64_t journal_file_bytes)
-      : disk_(disk), journal_(journal), usual_file_bytes_(journal_file_bytes) {}
+      : disk_(disk),
+        journal_(journal),
+        usual_file_bytes_(journal_file_bytes),
+        copies_on_write_(disk.copies_on_write()) {}
 
   // The result of each check of the disk alarm, in bytes. One thread at a time.
   void note_free(std::uint64_t free, std::uint64_t limit);
@@ -66,11 +70,13 @@ class DiskBudget {
   std::uint64_t written_at_most(DiskUse use, std::uint64_t bytes) const;
   // `total` includes `bytes`.
   bool fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) const;
+  bool fits_commit(std::uint64_t bytes, std::uint64_t total) const;
   bool fits_journal(std::uint64_t total) const;
 
   Disk& disk_;
   Journal& journal_;
   const std::uint64_t usual_file_bytes_;
+  const bool copies_on_write_;
   std::atomic<int> full_{0};
   std::atomic<int> page_writes_{0};
   std::atomic<std::int64_t> headroom_{INT64_MAX / 2};

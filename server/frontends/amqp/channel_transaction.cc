@@ -35,6 +35,10 @@ void Channel::end_commit(bool accepted) {
   if (accepted) {
     update_global_pause();
     reply(protocol::TxCommitOk{});
+  } else if (publisher_.transaction().lacks_disk()) {
+    fail(protocol::make_error(protocol::ReplyCode::kContentTooLarge,
+                              "the transaction is larger than the free disk space; commit more "
+                              "often, or free some space"));
   } else {
     // Nothing has taken effect, but clients look for RabbitMQ's words.
     fail(config::precondition_error("partial tx completion"));

@@ -13,14 +13,14 @@ COORDINATOR, JOBS, RESULTS = range(3)
 class Worker:
     """Its coordinator is in the session 0, and its other links are in the session `channel`."""
 
-    def __init__(self, node, channel=0, **receiver):
+    def __init__(self, node, channel=0, credit=100, **receiver):
         self.raw, self.channel = node.cleanup.enter_context(RawClient(node.daemon.address)).connect(), channel
         if channel:
             self.raw.begin(channel)
         self.raw.attach_sender(None, COORDINATOR, target=composite("coordinator"))
         self.raw.attach_sender(None, RESULTS, channel)
         self.raw.attach_receiver("/queues/jobs", JOBS, channel, **receiver)
-        self.raw.flow(channel, handle=JOBS, delivery_count=0, link_credit=100)
+        self.raw.flow(channel, handle=JOBS, delivery_count=0, link_credit=credit)
 
     def outcome(self):
         while not (answer := self.raw.expect("disposition")).role:
@@ -79,6 +79,18 @@ def test_only_the_committed_attempt_holds_through_a_crash(node, channel):
     node.daemon.process.wait()
     node.daemon.start()
     assert [node.amqp().bodies(queue) for queue in ("jobs", "results")] == [[], ["done"]]
+
+
+@pytest.mark.parametrize("overflow", ["drop-head", "reject-publish"])
+def test_a_retry_fits_into_its_own_full_queue(node, overflow):
+    node.api("PUT", "policies/%2F/p", {"pattern": "jobs", "definition": {"max-length": 2, "overflow": overflow}})
+    worker = Worker(node, credit=1)
+    txn = worker.declare()
+    worker.settle(txn)
+    fill(node.other, "jobs", [2, 3])
+    worker.send(txn, b"4", "/queues/jobs")
+    assert worker.discharge(txn) == ACCEPTED
+    assert node.other.bodies("jobs") == ["2", "3", "4"]
 
 
 def test_rollbacks_count_toward_the_delivery_limit(node):

@@ -11,6 +11,7 @@ from amqp10_wire import message, queue_address
 from daemon import CONFIG, Daemon
 from limit_tools import FULL, expect_blocked, limited, queue_of
 from management import Api, eventually
+from shovel_tools import fill
 
 ROOT_ONLY = pytest.mark.skipif(os.geteuid() != 0, reason="only root may mount")
 MIB = 2**20
@@ -194,6 +195,46 @@ def test_a_message_that_the_disk_has_no_room_for_is_refused_and_holds_up_nobody(
     transient = queue_of(other)
     other.publish("", transient, bytes((LIMIT_MIB + 24) * MIB))
     other.wait("basic.ack", timeout=60)
+
+
+def begin_import(channel, count, size):
+    channel.queue("import", durable=True)
+    channel.call("tx.select")
+    for _ in range(count):
+        channel.publish("", "import", bytes(size), delivery_mode=2)
+    channel.call("basic.qos")
+    return channel
+
+
+@ROOT_ONLY
+@pytest.mark.parametrize("clients, mib, leave_mib, accepted", [
+    (1, 30, 20, range(1)), (3, 20, 35, range(1, 2)), (40, 1, 12, range(1, 40)), (2, 20, 60, range(2, 3)),
+    (12, 5, 40, range(1, 12))])
+def test_commits_take_only_the_space_that_is_left(small_disk, connect, clients, mib, leave_mib, accepted):
+    channels = [begin_import(connect(small_disk.address).channel(), mib, MIB) for _ in range(clients)]
+    fill_up(small_disk, leave_mib)
+    for channel in channels:
+        channel.send("tx.commit")
+    codes = [channel.commit_result() for channel in channels]
+    assert set(codes) <= {200, 311} and codes.count(200) in accepted
+    purged = connect(small_disk.address).channel().call("queue.purge", queue="import")
+    assert purged.message_count == codes.count(200) * mib
+
+
+@ROOT_ONLY
+def test_a_transacted_worker_goes_on_when_the_disk_is_full(small_disk, connect):
+    other = connect(small_disk.address).channel()
+    fill(other, other.queue("jobs", durable=True), range(5))
+    large = begin_import(connect(small_disk.address).channel(), 20, MIB)
+    large.ack(large.get_soon("jobs", no_ack=False).delivery_tag)
+    worker = begin_import(connect(small_disk.address).channel(), 1, 1000)
+    fill_up(small_disk, 0)
+    small_disk.wait_log("disk alarm: ")
+    large.refused("tx.commit", 311)
+    for _ in range(5):
+        worker.ack(worker.get_soon("jobs", no_ack=False).delivery_tag)
+        worker.call("tx.commit")
+    assert (worker.ready("jobs"), worker.ready("import")) == (0, 1)
 
 
 @ROOT_ONLY

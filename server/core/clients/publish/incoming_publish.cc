@@ -331,24 +331,23 @@ void IncomingPublish::deliver_reply(queue::MessageRef message,
       [message, then = std::move(then)](bool delivered) { then(message, delivered); });
 }
 
-ErrorResult IncomingPublish::claim_disk(const queue::Message& message,
-                                        const std::vector<QueueId>& queues, bool in_transaction) {
-  // A commit writes all of its messages at once.
-  const std::uint64_t earlier = in_transaction ? connection_.transaction_memory().bytes() : 0;
-  Loop& loop = connection_.loop();
-  if (disk_budget_of(loop).is_small(earlier + message.image_size())) return std::nullopt;
+bool IncomingPublish::may_be_stored(const queue::Message& message,
+                                    const std::vector<QueueId>& queues,
+                                    const Routed& routed) const {
   // Some queues store transient messages, too.
-  if (!message.persistent() && !routed_.delayed &&
-      !connection_.client().vhost()->routes->tables().any_stores_all(queues))
+  return message.persistent() || routed.delayed ||
+         connection_.client().vhost()->routes->tables().any_stores_all(queues);
+}
+
+ErrorResult IncomingPublish::claim_disk(const queue::Message& message,
+                                        const std::vector<QueueId>& queues) {
+  Loop& loop = connection_.loop();
+  if (disk_budget_of(loop).is_small(message.image_size()) ||
+      !may_be_stored(message, queues, routed_))
     return std::nullopt;
   // Other large messages may have arrived since the header was checked.
-  if (in_transaction ? has_disk_room(TransactionShare::total() + message.image_size())
-                     : queues_of(loop).budget().claim(queue::store::DiskUse::kPublish, message))
-    return std::nullopt;
-  if (earlier == 0) return disk_full_error(message.charged_bytes());
-  return protocol::make_error(
-      protocol::ReplyCode::kContentTooLarge,
-      "the open transactions are larger than the free disk space; commit more often");
+  if (queues_of(loop).budget().claim(queue::store::DiskUse::kPublish, message)) return std::nullopt;
+  return disk_full_error(message.charged_bytes());
 }
 
 ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) {
@@ -376,10 +375,11 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
                                       "simplify the rule that the broker's log names");
   }
   const VhostView& vhost = *connection_.client().vhost();
-  const bool is_large = publish->message->image_size() >= LargeInput::kBytesMin;
-  if (in_transaction || is_large) [[unlikely]] {
-    if (is_large && socket_ != nullptr) socket_->end_large_input();
-    if (auto error = claim_disk(*publish->message, queues, in_transaction)) return error;
+  if (publish->message->image_size() >= LargeInput::kBytesMin) [[unlikely]] {
+    if (socket_ != nullptr) socket_->end_large_input();
+    // A transaction claims its space at the commit.
+    if (auto error = in_transaction ? std::nullopt : claim_disk(*publish->message, queues))
+      return error;
   }
   if (exchange_ != counted_exchange_) {
     pass_on_counts();

@@ -191,7 +191,9 @@ class IncomingPublish {
     return disk.is_small(bytes) || disk.has_room(queue::store::DiskUse::kPublish, bytes);
   }
   [[gnu::noinline]] ErrorResult claim_disk(const queue::Message& message,
-                                           const std::vector<QueueId>& queues, bool in_transaction);
+                                           const std::vector<QueueId>& queues);
+  bool may_be_stored(const queue::Message& message, const std::vector<QueueId>& queues,
+                     const Routed& routed) const;
   void redirect_to_fixed_queue();
   bool should_wait_for_room() const;
   // In place of hand_out(), for a message that has a ledger or waits for room.

@@ -1,6 +1,7 @@
 #include <utility>
 
 #include "server/core/clients/publish/incoming_publish.h"
+#include "server/core/queues/publish/queues_by_loop.h"
 
 namespace leveret::server {
 
@@ -12,6 +13,13 @@ Published IncomingPublish::give_to_commit(RoutedPublish& publish, const Routed& 
                             {publish.queues->begin(), publish.queues->end()},
                             std::move(publish.claims)});
   if (publish.ledger != nullptr) work.publishes.back().queues.push_back(*publish.ledger);
+  const std::size_t places = publish.queues->size();
+  if (publish.commit != nullptr && places > 0 &&
+      may_be_stored(*publish.message, *publish.queues, routed)) {
+    // A delayed copy has a record of its own.
+    const std::uint64_t records = routed.delayed && places > 1 ? 2 : 1;
+    work.disk_bytes += records * queue::stored_bytes_of(*publish.message) + places * kBytesPerPlace;
+  }
   if (!routed.histories.empty()) {
     work.on_decided.emplace_back([routed, message = publish.message](Loop&, bool accepted) {
       if (accepted) routed.remember(message);

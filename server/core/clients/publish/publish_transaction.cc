@@ -145,7 +145,10 @@ bool PublishTransaction::is_last_unroutable() const {
 
 Published PublishTransaction::commit(std::uint64_t seq, ClientConsumers& settlements,
                                      const Callback<queue::MessageRef>& on_returned) {
+  if (!lacks_disk_) lacks_disk_ = std::make_shared<bool>();
+  *lacks_disk_ = false;
   Commit work;
+  work.lacks_disk = lacks_disk_;
   if (!move_to(&work, on_returned)) return {.refused = true};
   settlements.move_deferred_to(&work);
   return incoming_.commit(std::move(work), seq);

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -40,6 +41,8 @@ class PublishTransaction {
   // on_returned() gets the mandatory messages that have no route.
   Published commit(std::uint64_t seq, ClientConsumers& settlements,
                    const Callback<queue::MessageRef>& on_returned = {});
+  // Whether commit() was refused for lack of disk space.
+  bool lacks_disk() const { return lacks_disk_ && *lacks_disk_; }
   // The first half of commit(), for a transaction that spans channels. Returns false if the commit
   // must be refused.
   bool move_to(Commit* work, const Callback<queue::MessageRef>& on_returned = {});
@@ -73,6 +76,7 @@ class PublishTransaction {
   std::size_t last_size_ = 0;  // Most clients commit the same number of messages each time.
   std::uint64_t bytes_ = 0;
   std::uint64_t first_bytes_ = 0;
+  std::shared_ptr<bool> lacks_disk_;  // A commit may outlive this object.
 };
 
 }  // namespace leveret::server

@@ -22,6 +22,11 @@ std::uint64_t bytes_of_commit(const Commit& commit) {
   return bytes;
 }
 
+bool claim_commit_space(const Loop& loop, const Commit& commit) {
+  return commit.disk_bytes == 0 ||
+         disk_budget_of(loop).claim(queue::store::DiskUse::kCommit, commit.disk_bytes);
+}
+
 // A commit that only publishes to the queues of one loop runs there, which saves two thread
 // switches.
 std::uint16_t loop_for_commit(const Commit& commit) {
@@ -41,8 +46,11 @@ std::uint16_t loop_for_commit(const Commit& commit) {
 // except that a ShareStep uses its share and reads commit_.
 class RunningCommit : public std::enable_shared_from_this<RunningCommit> {
  public:
-  RunningCommit(Loop& loop, Commit commit)
-      : loop_(loop), commit_(std::move(commit)), shares_(loop.loops().count()) {}
+  RunningCommit(Loop& loop, Commit commit, bool has_disk)
+      : loop_(loop),
+        commit_(std::move(commit)),
+        shares_(loop.loops().count()),
+        has_disk_(has_disk) {}
 
   // With `always_mails`, even an outcome that is known at once is sent.
   Published start(bool always_mails);
@@ -55,13 +63,17 @@ class RunningCommit : public std::enable_shared_from_this<RunningCommit> {
 
   // Runs `step` for each share that is `wanted`, and then `next`.
   void run_round(bool (CommitShare::*wanted)() const, ShareStep step, Step next);
+  void run_share(std::uint16_t index, ShareStep step);
   void report(Loop& home, bool succeeded);
   void after_sync(Step next);
 
+  void check_share(Loop& home) { report(home, shares_[home.index()].check_room(home, commit_)); }
   void reserve_share(Loop& home) { report(home, shares_[home.index()].reserve(home, commit_)); }
   void place_share(Loop& home);
   void finish_share(Loop& home);
 
+  void await_disk(MonotonicMs deadline);
+  void reserve_next();
   void place();
   void place_keys();
   void await_originals();
@@ -74,6 +86,7 @@ class RunningCommit : public std::enable_shared_from_this<RunningCommit> {
   // Returns the records of the publishes from records_taken_ up to `end`.
   Records take_records(std::size_t end);
   void decide_claims();
+  void release_disk();
   void note_ordered() {
     if (reserving_ != 0) queues_of(loop_).reserving_commits().end(std::exchange(reserving_, 0));
     if (const Task ordered = std::exchange(commit_.on_ordered, nullptr)) ordered(loop_);
@@ -95,6 +108,7 @@ class RunningCommit : public std::enable_shared_from_this<RunningCommit> {
   std::uint64_t claiming_ = 0;   // see DuplicateConfirms::claiming()
   std::uint64_t reserving_ = 0;  // see HomeQueues::reserving_commits()
   std::uint32_t pinned_file_ = 0;
+  bool has_disk_;  // Commit::disk_bytes are claimed.
   bool is_accepted_ = true;
   bool is_reserved_ = false;
   bool has_returns_ = false;
@@ -124,10 +138,11 @@ Published RunningCommit::start(bool always_mails) {
   claiming_ = queues_of(loop_).duplicate_confirms().claiming().begin();
   if (store_of(loop_).failed() || commit_.stored_acks.size() > kStoredAcksMax) {
     refuse();
-  } else if (std::ranges::count_if(shares_, &CommitShare::has_unplaced) > 1) {
+  } else if (!has_disk_ || std::ranges::count_if(shares_, &CommitShare::has_unplaced) > 1) {
     is_reserved_ = true;
     reserving_ = queues_of(loop_).reserving_commits().begin();
-    run_round(&CommitShare::has_unplaced, &RunningCommit::reserve_share, &RunningCommit::place);
+    constexpr MonotonicMs kDiskWaitMs = 5000;
+    await_disk(loop_.now() + kDiskWaitMs);
   } else {
     // A single loop can check the room and take the messages in one step.
     place();
@@ -141,15 +156,15 @@ void RunningCommit::run_round(bool (CommitShare::*wanted)() const, ShareStep ste
   next_ = next;
   reports_left_ = 1;
   for (std::uint16_t index = 0; index < loop_.loops().count(); ++index) {
-    if (!(shares_[index].*wanted)()) continue;
-    ++reports_left_;
-    if (index == loop_.index()) {
-      (this->*step)(loop_);
-    } else {
-      loop_.send(index, Task(std::bind_front(step, shared_from_this())));
-    }
+    if ((shares_[index].*wanted)()) run_share(index, step);
   }
   report(loop_, true);
+}
+
+void RunningCommit::run_share(std::uint16_t index, ShareStep step) {
+  ++reports_left_;
+  if (index == loop_.index()) return (this->*step)(loop_);
+  loop_.send(index, Task(std::bind_front(step, shared_from_this())));
 }
 
 void RunningCommit::report(Loop& home, bool succeeded) {
@@ -169,8 +184,42 @@ void RunningCommit::after_sync(Step next) {
   });
 }
 
-void RunningCommit::place() {
+// The claims of others are cautious and end soon, so they are no reason for a refusal. The wait has
+// a deadline because deletions of queues wait for this commit.
+void RunningCommit::await_disk(MonotonicMs deadline) {
+  constexpr MonotonicMs kPollMs = 2;
+  has_disk_ = has_disk_ || claim_commit_space(loop_, commit_);
+  if (has_disk_)
+    return run_round(&CommitShare::has_unplaced, &RunningCommit::check_share,
+                     &RunningCommit::reserve_next);
+  if (loop_.now() >= deadline || !disk_budget_of(loop_).has_room_without_claims(
+                                     queue::store::DiskUse::kCommit, commit_.disk_bytes)) {
+    if (commit_.lacks_disk) *commit_.lacks_disk = true;
+    return refuse();
+  }
+  loop_.call_at(loop_.now() + kPollMs,
+                [self = shared_from_this(), deadline](Loop&) { self->await_disk(deadline); });
+}
+
+void RunningCommit::release_disk() {
+  if (!std::exchange(has_disk_, false) || commit_.disk_bytes == 0) return;
+  const auto release = [bytes = commit_.disk_bytes](Loop& loop) {
+    disk_budget_of(loop).release(bytes);
+  };
+  if (store_of(loop_).has_pending()) return journal_of(loop_).when_written(release);
+  release(loop_);
+}
+
+// All commits reserve in the order of the loops, so two cannot each take room that the other needs.
+void RunningCommit::reserve_next() {
   if (!is_accepted_) return refuse();
+  const auto share = std::ranges::find_if(shares_, &CommitShare::needs_room);
+  if (share == shares_.end()) return place();
+  next_ = &RunningCommit::reserve_next;
+  run_share(static_cast<std::uint16_t>(share - shares_.begin()), &RunningCommit::reserve_share);
+}
+
+void RunningCommit::place() {
   run_round(&CommitShare::has_unplaced, &RunningCommit::place_share, &RunningCommit::place_keys);
   note_ordered();
 }
@@ -297,6 +346,7 @@ void RunningCommit::write() {
 }
 
 void RunningCommit::finish() {
+  release_disk();
   run_round(&CommitShare::needs_finish, &RunningCommit::finish_share, &RunningCommit::end);
   if (!has_returns_) answer();
 }
@@ -314,6 +364,7 @@ void RunningCommit::end() {
 }
 
 void RunningCommit::refuse() {
+  release_disk();
   is_accepted_ = false;
   bool counts_loss = commit_.seq == 0;
   for (std::uint16_t index = 0; index < loop_.loops().count(); ++index) {
@@ -342,13 +393,17 @@ void RunningCommit::answer() {
 }  // namespace
 
 Published commit_atomically(Loop& loop, Commit commit) {
-  const std::uint16_t home = loop_for_commit(commit);
+  const bool has_disk = claim_commit_space(loop, commit);
+  // A commit that waits must stay here, where it keeps later publishes from overtaking it.
+  const std::uint16_t home = has_disk ? loop_for_commit(commit) : loop.index();
   if (home == loop.index())
-    return std::make_shared<RunningCommit>(loop, std::move(commit))->start(/*always_mails=*/false);
+    return std::make_shared<RunningCommit>(loop, std::move(commit), has_disk)
+        ->start(/*always_mails=*/false);
   const Published published{.bytes_under_way = bytes_of_commit(commit),
                             .outcomes = commit.seq == 0 ? 0U : 1U};
   const Task ordered = std::exchange(commit.on_ordered, nullptr);
-  const auto running = std::make_shared<RunningCommit>(loop.loops().at(home), std::move(commit));
+  const auto running =
+      std::make_shared<RunningCommit>(loop.loops().at(home), std::move(commit), has_disk);
   loop.send(home, Task([running](Loop&) { running->start(/*always_mails=*/true); }));
   if (ordered) ordered(loop);
   return published;

@@ -32,6 +32,10 @@ struct Commit {
   std::vector<Settlement> settlements;
   // The acks among the settlements whose messages are stored.
   std::vector<queue::store::QueueSeq> stored_acks;
+  // The disk space to claim for the messages. Acks alone claim none, so a full disk takes them.
+  std::uint64_t disk_bytes = 0;
+  // Set to true on the client's loop if that claim is refused. May be null.
+  std::shared_ptr<bool> lacks_disk;
   // These run before the outcome is sent. After a refusal, the deliveries are still unacked.
   std::vector<std::function<void(Loop&, bool accepted)>> on_decided;
   // Runs when later publishes of this loop can no longer overtake these. May be empty.
@@ -40,7 +44,7 @@ struct Commit {
 
 // Runs a commit to its end, even if its client leaves. The steps are:
 //
-//   1. The queues reserve room. If one of them cannot, nothing takes effect.
+//   1. It claims disk space, and the queues reserve room. If either fails, nothing takes effect.
 //   2. The queues take the messages, but do not deliver the stored ones.
 //   3. One loop writes all messages and acks as one chain of records, and waits for the sync.
 //   4. The queues deliver the messages and apply the settlements.

@@ -25,16 +25,28 @@ QueueHost* CommitShare::find_leaving(const Loop& home) const {
 }
 
 bool CommitShare::reserve(Loop& home, const Commit& commit) {
-  std::map<QueueId, std::vector<const queue::Message*>> limited;
+  struct Change {
+    std::vector<const queue::Message*> messages;
+    queue::Removal removal;
+  };
+  needs_room_ = false;
+  std::map<QueueId, Change> limited;
   for (const Copy& copy : copies_) {
     QueueHost* host = queues_of(home).find(copy.queue);
     if (host != nullptr && host->core().limits().limits_admission())
-      limited[copy.queue].push_back(commit.publishes[copy.publish].message.get());
+      limited[copy.queue].messages.push_back(commit.publishes[copy.publish].message.get());
   }
-  for (const auto& [id, messages] : limited) {
+  for (const Commit::Settlement& settlement : settlements_) {
+    const auto at = limited.find(settlement.queue);
+    if (at == limited.end()) continue;
+    const queue::LengthLimits& limits = queues_of(home).find(at->first)->core().limits();
+    limits.count_removal(settlement.kind, settlement.seqs, &at->second.removal);
+  }
+  for (const auto& [id, change] : limited) {
     QueueHost& host = *queues_of(home).find(id);
     EffectsLease effects(home);
-    const auto reservation = host.core().reserve(messages, home.now(), effects.get());
+    const auto reservation =
+        host.core().reserve(change.messages, change.removal, home.now(), effects.get());
     host.execute(*effects);
     if (!reservation) {
       cancel_reservations(home);
@@ -43,6 +55,15 @@ bool CommitShare::reserve(Loop& home, const Commit& commit) {
     }
     reservations_.emplace_back(id, *reservation);
   }
+  return true;
+}
+
+bool CommitShare::check_room(Loop& home, const Commit& commit) {
+  if (!reserve(home, commit)) return false;
+  needs_room_ = std::ranges::any_of(reservations_, [&](const auto& reservation) {
+    return queues_of(home).find(reservation.first)->core().limits().may_refuse();
+  });
+  if (needs_room_) cancel_reservations(home);
   return true;
 }
 
@@ -64,7 +85,10 @@ void CommitShare::release_deduplication_values(const Loop& home) const {
 }
 
 void CommitShare::place(Loop& home, const Commit& commit) {
-  cancel_reservations(home);
+  for (const auto& [id, reservation] : std::exchange(reservations_, {})) {
+    if (QueueHost* host = queues_of(home).find(id))
+      host->core().limits().use_reservation(reservation);
+  }
   release_deduplication_values(home);
   const bool has_unwritten = std::ranges::any_of(copies_, [&](const Copy& copy) {
     const QueueHost* host = queues_of(home).find(copy.queue);

@@ -50,6 +50,10 @@ class CommitShare {
   QueueHost* find_leaving(const Loop& home) const;
   // Returns false if a queue has no room. Nothing is reserved then.
   bool reserve(Loop& home, const Commit& commit);
+  // As reserve(), but keeps no room that another publisher could be refused for. If the share needs
+  // such room, needs_room() is true until reserve() is called.
+  bool check_room(Loop& home, const Commit& commit);
+  bool needs_room() const { return needs_room_; }
   void cancel_reservations(const Loop& home);
   // Enqueues the copies that were added since the last call.
   void place(Loop& home, const Commit& commit);
@@ -65,11 +69,12 @@ class CommitShare {
   std::vector<Copy> copies_;
   std::size_t placed_ = 0;
   std::vector<Commit::Settlement> settlements_;
-  std::vector<std::pair<QueueId, queue::Reservation>> reservations_;
+  std::vector<std::pair<QueueId, queue::CommitRoom>> reservations_;
   std::vector<queue::store::MessageTarget> held_;
   Duplicates duplicates_ = Duplicates::kNone;
   std::optional<QueueId> refused_by_;
   bool has_returns_ = false;
+  bool needs_room_ = false;
 };
 
 }  // namespace leveret::server
