@@ -23,7 +23,6 @@
 #include "server/core/control/queues/discarded_queues.h"
 #include "server/core/control/queues/key_queues.h"
 #include "server/core/control/queues/queue_deletion.h"
-#include "server/core/control/queues/shovel_queues.h"
 #include "server/core/control/queues/waiting_queues.h"
 #include "server/core/control/routes/event_exchange.h"
 #include "server/core/control/routes/rule_format.h"
@@ -47,6 +46,7 @@
 #include "server/frontends/mqtt/factory.h"
 #include "server/frontends/mqtt/sessions/topic_settings.h"
 #include "server/links/federation/federation_links.h"
+#include "server/links/shovels/shovel_queues.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/management/statistics/sys_sampler.h"
 #include "server/management/ui/texts.h"
@@ -252,6 +252,7 @@ void Broker::start() {
   const LinkServices link_services{loops_, *link_loops_, node_->users,
                                    [this] { return node_->cluster_name(); }};
   shovels_ = std::make_unique<Shovels>(link_services, *registry_, stored);
+  control_loop().add_part<ShovelQueues>(control(), *shovels_);
   stored = {};
   federation_ = std::make_unique<FederationLinks>(link_services, control());
   apply(plan);
@@ -281,7 +282,7 @@ void Broker::start() {
     control_loop().post([this](Loop&) {
       shovels_->set_running(!loops_.stopping());
       federation_->set_running(!loops_.stopping());
-      delete_orphaned_shovel_queues(control(), [this] { return shovels_->wanted_queues(); });
+      control_loop().part<ShovelQueues>().start();
     });
   });
   control_loop().take(Step::kWrite);
@@ -466,6 +467,7 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
     connections_of(loop).install(users, *rates);
   });
   shovels_->follow();
+  control_loop().part<ShovelQueues>().follow(before, in_force);
   federation_->follow(in_force, announced_cluster_name_);
 }
 
@@ -493,7 +495,11 @@ void Broker::apply(const FilePlan& plan) {
   if (!configuration_.settings.auth.oauth2) credentials_.issuer.reset();
   if (!configuration_.settings.auth.http) credentials_.service.reset();
   publish_settings();
-  registry_->follow(configuration_, plan.objects, plan.made);
+  const bool lacks_file =
+      configuration_.is_empty && !configuration_.file.empty() && !configuration_.forgets_last;
+  control_loop().part<ShovelQueues>().follow_file(
+      plan.consent == Consent::kAll, lacks_file || configuration_.is_outdated,
+      [&] { registry_->follow(configuration_, plan.objects, plan.made); });
   node_->file_definitions.set(configuration_.definitions);
   node_->configuration_version.set(configuration_.applied.version);
   log_held_changes(*node_->held_changes.get(), plan.held);

@@ -105,6 +105,7 @@ class Broker {
   void follow(const FilePlan& plan, const Credentials& credentials);
   const config::Configuration& configuration() const { return configuration_; }
   BrokerContext& context() { return *node_; }
+  Shovels& shovels() { return *shovels_; }
 
   Loops& loops() { return loops_; }
   // "127.0.0.1:5672" of each listener.

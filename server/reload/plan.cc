@@ -255,6 +255,7 @@ FilePlan plan_file(const Control& control, const config::Configuration& last,
   const config::Catalog last_file = config::catalog_of(last.definitions);
   const config::Catalog file = config::catalog_of(fresh.definitions);
   FilePlan plan;
+  plan.consent = consent;
   plan.made = config::left_by_file(last_file, file, made);
   plan.in_force = config::merged(file, plan.made);
   // A vhost stays when it leaves the file.

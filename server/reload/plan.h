@@ -24,6 +24,7 @@ struct FilePlan {
   config::Catalog in_force;
   Policies policies;
   std::vector<HeldChange> held;
+  Consent consent = Consent::kNone;
 };
 
 // Changes nothing. For the control loop, which need not be running.

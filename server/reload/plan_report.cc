@@ -8,6 +8,8 @@
 
 #include "protocol/base/words.h"
 #include "server/core/control/loading/rows.h"
+#include "server/links/shovels/shovel_queues.h"
+#include "server/links/shovels/shovels.h"
 #include "server/management/diagnosis/loss_preview.h"
 #include "server/reload/catalog_changes.h"
 #include "server/reload/planned_state.h"
@@ -95,6 +97,7 @@ class PlanReporter {
 
   void add_losses() {
     const Backlogs backlogs = backlogs_of(queues_);
+    const ShovelQueueChanges of_shovels(*node_.registry.in_force(), plan_.in_force);
     Backlogs arrivals;
     on_control([&](const Control&) { arrivals = state_->expected_arrivals(backlogs); });
     for (const QueueRow& queue : queues_) {
@@ -102,6 +105,10 @@ class PlanReporter {
         on_control([&](const Control&) { add_later_overflow(queue, at->second); });
       const auto backlog = backlogs.find({queue.vhost(), queue.name()});
       if (backlog == backlogs.end()) continue;
+      if (of_shovels.released.contains(backlog->first)) {
+        add_released_queue(queue, backlog->second.messages);
+        if (plan_.consent == Consent::kAll) continue;
+      }
       std::optional<config::QueueSettings> then;
       on_control([&](const Control&) {
         then = state_->settings_of(backlog->first);
@@ -111,7 +118,30 @@ class PlanReporter {
     }
   }
 
+  void add_remote_backlogs(Shovels& shovels) {
+    for (const auto& shovel : shovels.list()) {
+      const config::ParameterDefinition& old = shovel->definition();
+      const auto* fresh = plan_.in_force.parameters.get(config::catalog_key(old));
+      if ((fresh != nullptr && *fresh == old) || shovel->stuck_backlog().empty()) continue;
+      const std::uint64_t count = shovel->progress().pending + shovel->progress().remote_ready;
+      if (count == 0) continue;
+      report_.lost += count;
+      report_.add("drop", count_of_messages(count) + " of " +
+                              describe_definition("shovel", old.vhost, old.name) +
+                              ", in its temporary queue on the source broker");
+    }
+  }
+
  private:
+  void add_released_queue(const QueueRow& queue, std::uint64_t count) {
+    const std::string text = count_of_messages(count) + " of " +
+                             describe_definition("queue", queue.vhost(), queue.name()) +
+                             ", whose shovel is removed or gets another source";
+    if (plan_.consent != Consent::kAll) return report_.add("keep", text);
+    report_.lost += count;
+    report_.add("drop", text);
+  }
+
   void on_control(const std::function<void(const Control&)>& task) const {
     call_on(node_.loops.control(), [&task](Loop& loop) { task(loop.part<Control>()); });
   }
@@ -271,14 +301,15 @@ class PlanReporter {
 
 }  // namespace
 
-void report_plan(BrokerContext& node, const FilePlan& plan, const QueueRows& queues,
-                 ReloadReport* report) {
+void report_plan(BrokerContext& node, Shovels& shovels, const FilePlan& plan,
+                 const QueueRows& queues, ReloadReport* report) {
   report_catalog_changes(*node.registry.in_force(), plan.in_force, report);
   PlanReporter reporter(node, plan, queues, *report);
   reporter.add_objects();
   reporter.add_kept();
   reporter.add_clients();
   reporter.add_losses();
+  reporter.add_remote_backlogs(shovels);
 }
 
 }  // namespace leveret::server

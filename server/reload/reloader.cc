@@ -274,7 +274,7 @@ void Reloader::plan_and_apply(const ReloadRequest& request, const Candidate& fre
   std::optional<QueueRows> queues;
   if (broker_ != nullptr) queues.emplace(broker_->context(), Selection());
   const FilePlan plan = make_plan(fresh.configuration, queues ? &*queues : nullptr, consent);
-  if (queues) report_plan(broker_->context(), plan, *queues, report);
+  if (queues) report_plan(broker_->context(), broker_->shovels(), plan, *queues, report);
   for (const HeldChange& held : plan.held) {
     if (is_atomic && held.is_conflict) {
       report->fail(held.text());

@@ -32,6 +32,10 @@ bool ClientContext::may_use_discarded() const {
   return identity_.has_tag("administrator") && connection_.kind() != ConnectionKind::kShovel;
 }
 
+AccessCheck ClientContext::access_to_empty(std::string_view queue) const {
+  return may_use_discarded() ? AccessCheck(*rights_, user(), vhost_->name, queue) : access();
+}
+
 bool ClientContext::is_at_channel_limit() const {
   return channels_max_ >= 0 && user_channels_ &&
          user_channels_->load(std::memory_order_relaxed) >= channels_max_;
@@ -248,7 +252,8 @@ void ClientContext::delete_queue(DeleteQueue wanted, Callback<QueueDeleted> then
   wanted.vhost = vhost_name();
   wanted.connection = connection_.id();
   wanted.name = strip_line_ends(wanted.name);
-  if (auto refusal = access().configure_queue(wanted.name)) return then({refusal});
+  if (auto refusal = access_to_empty(wanted.name).configure_queue(wanted.name))
+    return then({refusal});
   wanted.by_administrator = may_use_discarded();
   ask_control<QueueDeleted>(
       connection_,
@@ -271,7 +276,7 @@ void ClientContext::pause_queue(std::string_view name, bool paused, Callback<Err
 
 void ClientContext::purge_queue(std::string_view name, bool keep, Callback<Purged> then) {
   ErrorResult error;
-  const auto queue = find_readable_queue(name, &error);
+  const auto queue = find_readable_queue(name, &error, /*to_purge=*/true);
   if (!queue) return then({error});
   ask_queue<Purged>(
       connection_, queue->id(),
@@ -285,9 +290,10 @@ void ClientContext::purge_queue(std::string_view name, bool keep, Callback<Purge
 }
 
 std::optional<ReadableQueue> ClientContext::find_readable_queue(std::string_view name,
-                                                                ErrorResult* error) const {
+                                                                ErrorResult* error,
+                                                                bool to_purge) const {
   std::string stripped = strip_line_ends(name);
-  *error = access().read_queue(stripped);
+  *error = (to_purge ? access_to_empty(stripped) : access()).read_queue(stripped);
   if (!*error && client_id_.empty())
     *error = access().read_subscription(stripped, connection_.settings().mqtt.guarded_exchange());
   if (*error) return std::nullopt;

@@ -77,6 +77,8 @@ class ClientContext {
   AccessCheck access() const {
     return {*rights_, user(), vhost_->name, shovel_queue_ ? *shovel_queue_ : std::string_view()};
   }
+  // For a purge or a deletion, which an administrator may also do to the queue of a shovel.
+  AccessCheck access_to_empty(std::string_view queue) const;
   // declare_queue() was asked for an exclusive queue.
   bool may_own_queues() const { return may_own_queues_; }
   PublishThrottle& throttle() { return throttle_; }
@@ -157,7 +159,8 @@ class ClientContext {
   void pause_queue(std::string_view name, bool paused, Callback<ErrorResult> then);
 
   // Empty: *error says why.
-  std::optional<ReadableQueue> find_readable_queue(std::string_view name, ErrorResult* error) const;
+  std::optional<ReadableQueue> find_readable_queue(std::string_view name, ErrorResult* error,
+                                                   bool to_purge = false) const;
 
  private:
   void declare_reply_address(const std::string& name, Callback<DeclaredQueue> then);

@@ -21,6 +21,7 @@
 #include "server/core/queues/pending_deletion.h"
 #include "server/core/queues/publish/delayed_message.h"
 #include "server/core/queues/publish/stored_keys.h"
+#include "server/core/queues/queue_names.h"
 #include "server/core/queues/stream_host.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/log_area.h"
@@ -123,6 +124,8 @@ void QueueHost::report_discards() {
       what.because = "the full queue that they were waiting for was deleted";
     } else if (is_deletion && settings().delays) {
       what.because = "the exchange was deleted before the delay ended";
+    } else if (is_deletion && is_shovel_queue(identity_.name)) {
+      what.because = "the queue was deleted before its shovel had forwarded them";
     } else if (is_deletion) {
       what.intended = true;
     }

@@ -21,7 +21,7 @@ class QueueNames {
   std::map<QueueId, std::string> names_;
 };
 
-// See control/queues/shovel_queues.h. Permissions for amq.gen-* cover it, but no random name has a
+// See links/shovels/shovel_queues.h. Permissions for amq.gen-* cover it, but no random name has a
 // dot.
 inline constexpr std::string_view kShovelQueuePrefix = "amq.gen-shovel.";
 inline bool is_shovel_queue(std::string_view name) {

@@ -5,26 +5,13 @@
 #include <string_view>
 #include <utility>
 
-#include "protocol/base/crypto.h"
 #include "server/core/events/lifecycle_events.h"
 #include "server/core/queues/managed_queues.h"
-#include "server/core/queues/queue_names.h"
 #include "server/links/shovels/migration_source.h"
+#include "server/links/shovels/shovel_queues.h"
 
 namespace leveret::server {
 namespace {
-
-// A shovel with another source must not inherit the old binding.
-std::string own_queue_name(const LinkContext& context) {
-  constexpr std::size_t kDigestBytes = 12;
-  const config::ShovelSettings::End& source = context.settings.source;
-  std::string parts = sha256(context.parameter.vhost) + sha256(context.parameter.name) +
-                      sha256(source.exchange.value_or("")) + sha256(source.key.value_or(""));
-  for (const Url& uri : source.uris) {
-    if (uri.host.empty()) parts += sha256(config::vhost_of(uri));
-  }
-  return std::string(kShovelQueuePrefix) + encode_hex(sha256(parts).substr(0, kDigestBytes));
-}
 
 LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
                            const config::ParameterDefinition& definition) {
@@ -35,7 +22,8 @@ LinkContext shovel_context(const LinkServices& services, const LinkWaker& waker,
   // MQTT would deliver a stored message of QoS 0 with QoS 1.
   context.stores_transient = is_migration(context.settings) &&
                              !managed_queues->traits_of(context.fixed_queue).is_subscription;
-  if (!context.settings.source.queue) context.own_queue = own_queue_name(context);
+  if (const ShovelQueueSet queues = shovel_queues_of(definition); !queues.empty())
+    context.own_queue = queues.begin()->second;
   return context;
 }
 
@@ -85,9 +73,16 @@ void Shovel::drain() {
   waker().wake();
 }
 
+bool Shovel::restart_if_stuck() {
+  if (drain_ || stuck_backlog().empty()) return false;
+  reconnect_ = true;
+  waker().wake();
+  return true;
+}
+
 std::string Shovel::stuck_backlog() const {
   const auto now = status();
-  const bool is_stuck = !settings().source.queue && !is_stopped() &&
+  const bool is_stuck = progress_.has_remote_queue &&
                         (progress_.pending > 0 || now->reason.starts_with("destination"));
   return is_stuck ? now->reason : "";
 }
@@ -110,6 +105,7 @@ LinkTime Shovel::step() {
     }
     transfer_ = std::make_unique<Transfer>(context_, *source_, rights_, progress_);
   }
+  if (reconnect_ && reconnect_.exchange(false)) transfer_->reconnect_destination();
   if (drain_ || has_expired()) transfer_->stop(kDrainTimeMax);
   if (stop_ || progress_.remaining == 0) transfer_->stop();
   const LinkTime next = transfer_->step();

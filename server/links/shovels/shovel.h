@@ -36,8 +36,10 @@ class Shovel final : public LinkTask {
   void stop();
   // Stops when the messages that the source has sent are forwarded, or after kDrainTimeMax.
   void drain();
-  // Why the messages in the queue of its src-exchange cannot be forwarded. Empty if they can.
+  // Why the messages of its remote src-exchange cannot be forwarded. Empty if they can.
   std::string stuck_backlog() const;
+  // With a stuck_backlog(), only connects to the destination again. False: it has done nothing.
+  bool restart_if_stuck();
   const std::string& own_queue() const { return context_.own_queue; }
   bool is_stopped() const { return drain_ && has_ended(); }
   // The first offset of a source stream that the destination has not confirmed. It is up to a
@@ -69,6 +71,7 @@ class Shovel final : public LinkTask {
   RightsWatch rights_{context_};
   std::atomic<bool> stop_{false};
   std::atomic<bool> drain_{false};
+  std::atomic<bool> reconnect_{false};
   // Null while the shovel does not own the position.
   std::unique_ptr<LinkSource> source_;
   std::unique_ptr<Transfer> transfer_;

@@ -91,8 +91,10 @@ bool Shovels::restart(const std::string& vhost, const std::string& name) {
   std::future<std::string> failure;
   {
     const Lock lock(mutex_);
-    const auto taken = shovels_.extract({vhost, config::ParameterDefinition::kShovel, name});
-    if (!taken) return false;
+    const auto at = shovels_.find({vhost, config::ParameterDefinition::kShovel, name});
+    if (at == shovels_.end()) return false;
+    if (at->second->restart_if_stuck()) return true;
+    const auto taken = shovels_.extract(at);
     if (stopped_.contains(taken.key())) failure = stopped_.set(taken.mapped()->definition(), false);
     retire(taken.mapped());
     start_missing(*registry_.in_force());
@@ -129,10 +131,11 @@ void Shovels::await_stored(std::future<std::string> failure) const {
                              reason);
 }
 
-std::set<std::string> Shovels::wanted_queues() {
+std::set<std::string> Shovels::queues_of_ending() {
+  const Lock lock(mutex_);
   std::set<std::string> names;
-  for (const auto& shovel : list()) {
-    if (!shovel->has_ended()) names.insert(shovel->own_queue());
+  for (const auto& shovel : ending_) {
+    if (!shovel->has_ended() && !shovel->own_queue().empty()) names.insert(shovel->own_queue());
   }
   return names;
 }
@@ -140,7 +143,7 @@ std::set<std::string> Shovels::wanted_queues() {
 std::string Shovels::endangered_backlog() {
   for (const auto& shovel : list()) {
     const std::string reason = shovel->stuck_backlog();
-    if (reason.empty() || shovel->settings().source.uris.front().host.empty()) continue;
+    if (reason.empty()) continue;
     return fmt::format(
         "shovel '{}' in vhost '{}' loses its temporary queue on the source broker, whose messages "
         "cannot be forwarded ({})",

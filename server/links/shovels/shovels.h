@@ -33,12 +33,12 @@ class Shovels {
   // False: there is no such shovel.
   bool restart(const std::string& vhost, const std::string& name);
   // Drains the shovel. It stays stopped until it is restarted or changed. Throws
-  // std::invalid_argument if the shovel is stuck, and its backlog would be deleted.
+  // std::invalid_argument if the shovel is stuck, and its remote backlog would be deleted.
   bool stop(const std::string& vhost, const std::string& name);
   // Some that were stopped are still waiting for their last confirms.
   bool any_ending();
-  // See delete_orphaned_shovel_queues().
-  std::set<std::string> wanted_queues();
+  // The queues that those use; see shovel_queues.h.
+  std::set<std::string> queues_of_ending();
   // A clause that names a shovel whose backlog on another broker would be lost if this one stopped
   // now. Empty if there is none.
   std::string endangered_backlog();

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "server/core/control/control.h"
+#include "server/core/queues/discards/loss_register.h"
 #include "server/links/transfer/properties.h"
 #include "server/runtime/process/log_area.h"
 
@@ -55,7 +56,7 @@ void ShovelSource::prepare(AmqpClient& client, const Url& uri) {
   is_local_ = uri.host.empty();
   queue_type_.reset();
   start_noted_at_.reset();
-  if (!settings_.source.queue) return bind_temporary_queue(client);
+  if (!settings_.source.queue) return bind_own_queue(client);
   queue_ = *settings_.source.queue;
   find_queue(client, [this, vhost = config::vhost_of(uri)](ProvidedQueue queue) {
     provided_ = queue;
@@ -70,42 +71,57 @@ void ShovelSource::prepare(AmqpClient& client, const Url& uri) {
   });
 }
 
-void ShovelSource::bind_temporary_queue(AmqpClient& client) {
+void ShovelSource::bind_own_queue(AmqpClient& client) {
   protocol::QueueDeclare declare;
   declare.durable = is_local_;
   declare.exclusive = !is_local_;
   client.request(declare, [this, &client](const AmqpClient::Event& answer) {
     const ShovelSettings::End& end = settings_.source;
     queue_ = answer.expect<protocol::QueueDeclareOk>().queue;
+    progress_.has_remote_queue = !is_local_;
     client.request(
         protocol::QueueBind{0, queue_, end.exchange.value_or(""), end.key.value_or(""), false, {}});
   });
 }
 
 bool ShovelSource::must_empty_queue() const {
-  return !settings_.source.queue && !is_local_ && context_.services.loops.stopping();
+  return progress_.has_remote_queue && progress_.remaining != 0;
 }
 
 std::chrono::seconds ShovelSource::drain_time(std::chrono::seconds usual) const {
-  return must_empty_queue() ? std::chrono::seconds(2) : usual;
+  return must_empty_queue() ? std::max(usual, std::chrono::seconds(2)) : usual;
 }
 
 void ShovelSource::wind_down(AmqpClient& client) {
   if (!must_empty_queue()) return cancel(client);
   if (!is_consuming() || client.has_requests()) return;
+  count_ready(client, [this, &client](ProvidedQueue queue) {
+    if (queue.ready == 0) cancel(client);
+  });
+}
+
+void ShovelSource::count_ready(AmqpClient& client, const OnQueueProvided& then) {
   protocol::QueueDeclare probe;
   probe.queue = queue_;
   probe.passive = true;
-  client.request(probe, [this, &client](const AmqpClient::Event& answer) {
-    const std::uint32_t ready = answer.expect<protocol::QueueDeclareOk>().message_count;
-    if (ready == 0) return cancel(client);
-    if (std::exchange(has_logged_backlog_, true)) return;
-    log_of(LogArea::kShovel)
-        .warn(
-            "shovel '{}' in vhost '{}' has {} messages in its temporary queue on the source "
-            "broker, and loses those that it cannot forward before the stop; use src-queue",
-            context_.parameter.name, context_.parameter.vhost, ready);
+  client.request(probe, [this, then](const AmqpClient::Event& answer) {
+    ProvidedQueue queue;
+    queue.ready = answer.expect<protocol::QueueDeclareOk>().message_count;
+    if (progress_.has_remote_queue) progress_.remote_ready = queue.ready;
+    then(queue);
   });
+}
+
+void ShovelSource::note_end(std::size_t dropped) {
+  if (settings_.source.queue || is_local_) return;
+  progress_.has_remote_queue = false;
+  const Discard lost{
+      .reason = DiscardReason::kQueueDeleted,
+      .count = dropped + progress_.remote_ready.exchange(0),
+      .because = "the source broker deleted the shovel's temporary queue with its connection"};
+  if (lost.count == 0) return;
+  context_.services.loops.control().part<LossRegister>().record(
+      {context_.parameter.vhost, "shovel", context_.parameter.name}, {&lost, 1});
 }
 
 void ShovelSource::ask_queue_type(const std::string& vhost) {
@@ -134,6 +150,11 @@ LinkTime ShovelSource::advance(AmqpClient& client, bool may_consume) {
   if (may_consume && !has_consumer() && !queue_type_ && !client.has_requests() &&
       progress_.remaining != 0)
     subscribe(client);
+  if (progress_.has_remote_queue && (!may_consume || progress_.remote_ready > 0) &&
+      !client.has_requests() && LinkClock::now() >= count_at_) {
+    count_at_ = LinkClock::now() + std::chrono::milliseconds(500);
+    count_ready(client, [](ProvidedQueue) {});
+  }
   // The position is saved once a second.
   return LinkClock::now() + std::chrono::seconds(1);
 }
@@ -177,14 +198,11 @@ void ShovelSource::count_and_consume(AmqpClient& client, bool at_position) {
   if (settings_.delete_after != ShovelSettings::kQueueLength ||
       (at_position && progress_.remaining >= 0))
     return consume_from(client, at_position);
-  if (!settings_.source.queue) {
-    progress_.remaining = 0;
-    return;
-  }
-  find_queue(client, [this, &client, at_position](ProvidedQueue queue) {
+  const auto counted = [this, &client, at_position](ProvidedQueue queue) {
     progress_.remaining = queue.ready;
     if (queue.ready > 0) consume_from(client, at_position);
-  });
+  };
+  settings_.source.queue ? find_queue(client, counted) : count_ready(client, counted);
 }
 
 void ShovelSource::consume_from(AmqpClient& client, bool at_position) {
@@ -215,6 +233,7 @@ void ShovelSource::consume_from(AmqpClient& client, bool at_position) {
 }
 
 bool ShovelSource::accept(ShovelMessage& message, bool /*redelivered*/) {
+  if (progress_.remote_ready > 0) --progress_.remote_ready;
   if (!tracks_offsets_) return true;
   const auto header = find_header(message.properties, kOffsetArgument);
   const std::int64_t offset = header ? header->integer().value_or(-1) : -1;
@@ -243,7 +262,7 @@ void ShovelSource::note_oldest_confirmed(const ShovelMessage& message, const Sho
 }
 
 bool ShovelSource::redelivers_for_free() const {
-  return configured_start_ == "resume" || (is_local_ && settings_.source.queue && !tracks_offsets_);
+  return configured_start_ == "resume" || (is_local_ && !tracks_offsets_);
 }
 
 void ShovelSource::save() {

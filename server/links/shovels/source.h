@@ -24,6 +24,7 @@ class ShovelSource final : public LinkSource {
   void note_late_start() override { start_noted_at_.reset(); }
   bool redelivers_for_free() const override;
   void save() override;
+  void note_end(std::size_t dropped) override;
   void wind_down(AmqpClient& client) override;
   std::chrono::seconds drain_time(std::chrono::seconds usual) const override;
 
@@ -33,13 +34,14 @@ class ShovelSource final : public LinkSource {
 
   bool accept(ShovelMessage& message, bool redelivered) override;
   bool comes_again(const ShovelMessage& message) const override {
-    return settings_.source.queue && message.offset < 0;
+    return (settings_.source.queue || is_local_) && message.offset < 0;
   }
   void note_oldest_confirmed(const ShovelMessage& message, const ShovelMessage* next) override;
 
-  // The broker stops, and another broker will delete the queue with the connection.
+  // Another broker will delete the queue with the connection.
   bool must_empty_queue() const;
-  void bind_temporary_queue(AmqpClient& client);
+  void bind_own_queue(AmqpClient& client);
+  void count_ready(AmqpClient& client, const OnQueueProvided& then);
   void find_queue(AmqpClient& client, const OnQueueProvided& then);
   void ask_queue_type(const std::string& vhost);
   void note_start(const ProvidedQueue& queue);
@@ -60,7 +62,7 @@ class ShovelSource final : public LinkSource {
   ProvidedQueue provided_;
   std::shared_ptr<std::atomic<QueueType>> queue_type_;  // an answer that advance() has yet to use
   bool tracks_offsets_ = false;
-  bool has_logged_backlog_ = false;
+  LinkTime count_at_;                        // of ShovelProgress::remote_ready
   std::optional<StreamPosition> requested_;  // what the consumer was asked to start at
   std::int64_t last_offset_ = -1;
 };

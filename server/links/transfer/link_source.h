@@ -21,6 +21,9 @@ struct ShovelProgress {
   std::atomic<std::int64_t> remaining{0};  // as ShovelSettings::delete_after
   std::atomic<bool> blocked{false};
   std::atomic<bool> created_source{false};  // src-queue was missing
+  // The source is a queue that another broker deletes with the connection.
+  std::atomic<bool> has_remote_queue{false};
+  std::atomic<std::uint64_t> remote_ready{0};  // in that queue, about a second ago
 };
 
 // The consumer of a link, and its acknowledgements. A subclass decides what to declare, when to
@@ -62,6 +65,8 @@ class LinkSource {
   virtual std::chrono::seconds drain_time(std::chrono::seconds usual) const { return usual; }
   // The last requests before a close at which every delivery has been acknowledged.
   virtual void finish(AmqpClient& /*client*/) {}
+  // The connection is lost or about to close, and the link gives up so many held messages.
+  virtual void note_end(std::size_t /*dropped*/) {}
 
   // False: no delivery can arrive.
   bool has_consumer() const { return consumer_ != ConsumerState::kNone; }

@@ -48,7 +48,7 @@ bool RightsWatch::review() {
   if (!running_ && (LinkClock::now() >= check_at_ || (changed && !asks_auth_service_)))
     begin_check();
   if (!running_ || !running_->done) return false;
-  // Closing a running link would delete its temporary queue with the messages in it.
+  // An outage of the auth service does not stop a running link.
   if (running_->is_unanswered && last_) running_ = last_;
   const bool must_close =
       allows() && (!running_->refusal.empty() || running_->granted != last_->granted);

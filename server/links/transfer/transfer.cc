@@ -47,11 +47,12 @@ LinkTime Transfer::step() {
 
 bool Transfer::move_messages() {
   is_drained_ = is_stopping() && outbox_.size() == 0 && !source_.has_consumer();
-  if ((is_stopping() && (is_drained_ || LinkClock::now() >= stop_at_)) || rights_.review()) {
+  if (is_stopping() && (is_drained_ || LinkClock::now() >= stop_at_)) {
     enter(Phase::kLastConfirms);
     return true;
   }
-  if (!rights_.allows()) return false;
+  if (follow_rights()) return true;
+  if (!rights_.allows()) return progress_.has_remote_queue && read_source();
   destination_link_.connect();
   if (!destination_link_.problem().empty()) source_.note_late_start();
   // With nothing to publish, a connection is all the evidence there is that the destination works.
@@ -60,12 +61,21 @@ bool Transfer::move_messages() {
   bool busy = read_destination();
   busy |= read_source();
   // What has just been delivered may have been published after a permission was withdrawn.
-  if (rights_.review()) {
-    enter(Phase::kLastConfirms);
-    return true;
-  }
+  if (follow_rights()) return true;
   if (source_.may_publish()) write_destination();
   return busy;
+}
+
+bool Transfer::follow_rights() {
+  if (!rights_.review()) return false;
+  // Closing such a source would delete its backlog.
+  progress_.has_remote_queue ? reconnect_destination() : enter(Phase::kLastConfirms);
+  return true;
+}
+
+void Transfer::reconnect_destination() {
+  outbox_.forget_destination();
+  destination_link_.reconnect();
 }
 
 void Transfer::stop(std::chrono::seconds drain_time) {
@@ -91,6 +101,7 @@ bool Transfer::continue_close() {
     if (outbox_.awaits_outcomes() && has_time) return busy;
     source_.save();
     destination_link_.close();
+    source_.note_end(outbox_.size());
     outbox_.clear();
     outbox_.forget_destination();
     if (source != nullptr) {
@@ -178,6 +189,7 @@ void Transfer::forget_source() {
   // The source may count this as a failed delivery and drop the messages, so the copies stay.
   if (source_.redelivers_for_free()) outbox_.clear();
   outbox_.forget_delivery_tags();
+  source_.note_end(0);
   source_.forget_connection();
 }
 

@@ -40,6 +40,7 @@ class Transfer {
   bool has_stopped() const { return phase_ == Phase::kStopped; }
   // Connects to the source again, and keeps the held messages.
   void reconnect();
+  void reconnect_destination();
 
   Condition condition() const;
   const LinkEnd& source_end() const { return source_link_; }
@@ -55,6 +56,8 @@ class Transfer {
   bool read_destination();
   bool read_source();
 
+  // Closes what a change of the rights affects. False: there was no such change.
+  bool follow_rights();
   void enter(Phase phase);
   void write_destination();
   void fail_destination(const std::string& why);

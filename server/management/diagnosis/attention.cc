@@ -155,7 +155,8 @@ void add_losses_of_deleted(Findings& all, const BrokerContext& node, const Suspe
     if (!catalog->vhosts.contains({site.vhost})) continue;
     for (const Loss& loss : losses) {
       all.push_back(of_loss(site, {loss, node.clock().now_ms() - loss.last_at}));
-      all.back().is_deleted = true;
+      all.back().is_deleted =
+          site.kind != "shovel" || !catalog->parameters.contains({site.vhost, "shovel", site.name});
     }
   }
 }

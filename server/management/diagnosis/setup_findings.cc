@@ -16,6 +16,7 @@
 #include "protocol/base/words.h"
 #include "server/core/durability/lost_and_found.h"
 #include "server/core/routers/routers.h"
+#include "server/management/diagnosis/shovel_findings.h"
 #include "server/management/ui/texts.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/net/service.h"
@@ -280,6 +281,7 @@ void add_setup_findings(std::vector<Finding>& all, const BrokerContext& node, co
   add_skipped_classic_queues(all, node, catalog->operator_policies);
   add_unordered_groups(all, stats);
   add_lost_queues(all, stats.queues);
+  add_shovel_backlogs(all, *catalog, stats.queues, shovels);
   add_refused_control_messages(all, node, stats);
   add_ignored_rules(all, node);
   add_reload_findings(all, node);

@@ -8,6 +8,7 @@
 
 #include "server/core/durability/lost_and_found.h"
 #include "server/core/queues/queue_host.h"
+#include "server/core/queues/queue_names.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 #include "server/management/statistics/totals.h"
 
@@ -18,6 +19,7 @@ namespace {
 bool may_have_other_finding(const QueueHost& host, const QueueState& state) {
   return (state.stream && state.stream->costly_rule) ||
          (state.depth.consumers > 1 && host.settings().group_by) ||
+         (state.messages() > 0 && is_shovel_queue(host.identity().name)) ||
          host.identity().vhost == kLostAndFoundVhost;
 }
 

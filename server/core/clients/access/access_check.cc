@@ -13,10 +13,10 @@ using config::Access;
 
 ErrorResult AccessCheck::require(Access access, std::string_view kind,
                                  std::string_view name) const {
-  if (kind == "queue" && is_shovel_queue(name) && name != shovel_queue_)
-    return config::locked_error(name, vhost_);
   const std::string_view checked =
       kind == "exchange" && name.empty() ? "amq.default" : name_for_permissions(kind, name);
+  if (kind == "queue" && is_shovel_queue(checked) && name != shovel_queue_)
+    return config::locked_error(name, vhost_);
   if (rights_.allows_resource(access, kind, checked)) return std::nullopt;
   return config::refused_error(kind, name, vhost_, user_);
 }

@@ -18,7 +18,6 @@
 #include "server/core/queues/discards/discarded_format.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/publish/stored_keys.h"
-#include "server/core/queues/queue_names.h"
 #include "server/runtime/loop/ask.h"
 #include "server/runtime/process/log_area.h"
 
@@ -436,8 +435,7 @@ void close_connection(Control& control, ConnectionId id, const Reply<Done>& repl
   Vhost* vhost = connection ? control.vhosts.find(connection->info.vhost) : nullptr;
   if (vhost == nullptr) return reply(control.loop, {});
   const Turn::Acting acting(control.turn, connection->info.user);
-  std::set<std::string> names = connection->exclusive_queues;
-  if (control.loop.loops().stopping()) std::erase_if(names, is_shovel_queue);
+  const std::set<std::string>& names = connection->exclusive_queues;
   delete_queues(control, *vhost, {names.begin(), names.end()},
                 [&control, reply](const ErrorResult&) { reply(control.loop, {}); });
 }

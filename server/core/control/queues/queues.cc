@@ -8,7 +8,6 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/loading/rows.h"
 #include "server/core/control/queues/discarded_queues.h"
-#include "server/core/control/queues/shovel_queues.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/managed_queues.h"
 #include "server/runtime/process/log_area.h"
@@ -143,7 +142,6 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
       return reply(control.loop, {std::move(error), {}});
     }
     log_legacy_difference(*vhost, record, wanted);
-    adopt_shovel_queue(control, wanted, &record);
     // The queue may have been created a moment ago, and not yet be stored and known to every loop.
     control.turn.wait_for_pending(
         [reply, result = successful_declaration(record, /*is_new=*/false)](Loop& loop) {
@@ -166,7 +164,6 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
   if (auto error = create_queue(control, *vhost, placed))
     return reply(control.loop, {std::move(error), {}});
   QueueRecord& created = vhost->queues[wanted.name];
-  adopt_shovel_queue(control, wanted, &created);
   control.turn.wait(
       [reply, result = successful_declaration(created, /*is_new=*/true)](Loop& loop) {
         reply(loop, result);

@@ -15,10 +15,10 @@
 
 namespace leveret::server {
 
-// A queue or an exchange, which need not exist any more.
+// A queue, an exchange or a shovel, which need not exist any more.
 struct LossSite {
   std::string vhost;
-  std::string_view kind;  // "queue" or "exchange"
+  std::string_view kind;  // "queue", "exchange" or "shovel"
   std::string name;
 
   auto operator<=>(const LossSite&) const = default;

@@ -63,6 +63,7 @@ HttpResponse get_alarms(Call& call) {
 
 // A loss is dismissed for all users, so seeing it is not enough.
 bool may_dismiss(Call& call, const LossSite& site) {
+  if (site.kind == "shovel") return call.has(Role::kPolicymaker);
   return call.has(Role::kAdministrator) ||
          call.may(site.vhost, config::Access::kConfigure, site.kind, site.name);
 }
@@ -70,8 +71,8 @@ bool may_dismiss(Call& call, const LossSite& site) {
 HttpResponse dismiss_losses(Call& call) {
   const auto name = call.part("name");
   const std::string kind = call.query("kind");
-  if (!kind.empty() && kind != "queue" && kind != "exchange")
-    throw std::invalid_argument("kind should be queue or exchange");
+  if (!kind.empty() && kind != "queue" && kind != "exchange" && kind != "shovel")
+    throw std::invalid_argument("kind should be queue, exchange or shovel");
   // Losses that the loops have not reported yet would appear right after the dismissal.
   visit_objects(call.node, {});
   std::set<LossSite> sites;
@@ -81,6 +82,7 @@ HttpResponse dismiss_losses(Call& call) {
     if (!kind.empty() && site.kind != kind) continue;
     if (name && site.name != call.exchange("name")) continue;
     if (!may_dismiss(call, site)) {
+      if (site.kind == "shovel") continue;
       throw ApiError::not_authorised("Dismissing a loss needs the configure permission for the " +
                                      std::string(site.kind) + " '" + site.name + "'.");
     }

@@ -63,7 +63,7 @@ void write_finding(JsonWriter& out, Call& call, const Finding& finding) {
     out.field("lost", finding.lost).field("reason", finding.reason);
     out.field("last_at", call.node.clock().wall_ms() - finding.age_ms);
     out.field("deleted", finding.is_deleted);
-    if (is_kept) out.field("kept", true);
+    if (is_kept && finding.kind != "shovel") out.field("kept", true);
   }
   if (finding.consumer != nullptr && call.sees(*finding.consumer))
     out.field("connection", finding.consumer->name);

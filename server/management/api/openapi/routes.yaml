@@ -469,7 +469,7 @@ Diagnosis:
   DELETE /api/losses: &dismiss
     summary: Dismiss the reports of lost messages
     description: The reports disappear for all users. A user who is not an administrator needs `configure` permission on each object.
-    query: {kind: queue|exchange Dismisses only the reports for objects of this kind.}
+    query: {kind: queue|exchange|shovel Dismisses only the reports for objects of this kind.}
     200: Dismissal
   DELETE /api/losses/{vhost}: {<<: *dismiss, summary: Dismiss the reports of lost messages in a vhost}
   DELETE /api/losses/{vhost}/{name}: {<<: *dismiss, summary: Dismiss the reports of lost messages of a queue or an exchange}

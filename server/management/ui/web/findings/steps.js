@@ -56,6 +56,8 @@ function queueSteps(it) {
       return it.policy ? open('step.policies', 'policies') : button(t('step.resume'), () => resume(it));
     case 'dead_letters':
       return [tab('step.inspect', 'messages'), button(t('step.replay'), () => replay(it))];
+    case 'shovel_missing':
+      return hasTag('policymaker') && open('step.shovels', 'shovels');
     case 'no_consumer':
       return tab('step.browse', 'messages');
     default:
