@@ -82,7 +82,8 @@ bool Shovel::restart_if_stuck() {
 
 std::string Shovel::stuck_backlog() const {
   const auto now = status();
-  const bool is_stuck = progress_.has_remote_queue &&
+  const bool is_remote = own_queue().empty() || progress_.has_remote_queue;
+  const bool is_stuck = !settings().source.queue && is_remote && !has_ended() &&
                         (progress_.pending > 0 || now->reason.starts_with("destination"));
   return is_stuck ? now->reason : "";
 }

@@ -150,8 +150,10 @@ LinkTime ShovelSource::advance(AmqpClient& client, bool may_consume) {
   if (may_consume && !has_consumer() && !queue_type_ && !client.has_requests() &&
       progress_.remaining != 0)
     subscribe(client);
-  if (progress_.has_remote_queue && (!may_consume || progress_.remote_ready > 0) &&
-      !client.has_requests() && LinkClock::now() >= count_at_) {
+  // Without a consumer, only this request shows that the queue was deleted and needs declaring.
+  const bool must_count = is_local_ ? !has_consumer() : !may_consume || progress_.remote_ready > 0;
+  if (!settings_.source.queue && must_count && !client.has_requests() &&
+      LinkClock::now() >= count_at_) {
     count_at_ = LinkClock::now() + std::chrono::milliseconds(500);
     count_ready(client, [](ProvidedQueue) {});
   }

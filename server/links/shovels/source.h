@@ -62,7 +62,7 @@ class ShovelSource final : public LinkSource {
   ProvidedQueue provided_;
   std::shared_ptr<std::atomic<QueueType>> queue_type_;  // an answer that advance() has yet to use
   bool tracks_offsets_ = false;
-  LinkTime count_at_;                        // of ShovelProgress::remote_ready
+  LinkTime count_at_;  // when the queue of a src-exchange may be counted again
   std::optional<StreamPosition> requested_;  // what the consumer was asked to start at
   std::int64_t last_offset_ = -1;
 };

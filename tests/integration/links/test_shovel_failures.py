@@ -298,9 +298,9 @@ def test_a_restarted_shovel_moves_only_the_rest_of_its_number(api, client):
     assert client.ready("b") == 5
 
 
-def test_a_blocked_shovel_from_an_exchange_refuses_to_stop(api, client):
+def test_a_blocked_shovel_from_a_remote_exchange_refuses_to_stop(api, client):
     client.queue("small", durable=True, arguments=FULL_AT_THREE)
-    put_shovel(api, src_exchange="amq.fanout", dest_queue="small")
+    put_shovel(api, src_uri=uri_of(api.daemon.address), src_exchange="amq.fanout", dest_queue="small")
     await_state(api, "running")
     for number in range(6):
         client.publish("amq.fanout", "", str(number).encode())
