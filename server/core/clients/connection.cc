@@ -30,7 +30,7 @@ void Connection::note_channel(ChannelId channel, bool opened) {
 
 void Connection::on_ack_timeout(ChannelId /*channel*/, const OverdueDelivery& overdue) {
   loop_->assert_home();
-  close_by_server(config::precondition_error(
+  force_close(config::precondition_error(
       fmt::format("delivery acknowledgement timed out after {} ms for consumer '{}' of queue '{}'; "
                   "acknowledge sooner, or raise the consumer timeout",
                   overdue.watch.timeout_ms, overdue.watch.consumer_tag, overdue.watch.queue)));
@@ -81,7 +81,10 @@ Connection::LoopSet Connection::enter_phase(Phase phase) {
         {loop_->now(), client_.vhost_name(), client_.user(),
          client_label(client_.client_name(), client_.user(), peer())});
   }
+  note_unsent();
   release_messages(&loops);
+  if (is_forced_out())
+    send_to_control(*loop_, [id = id_](Control& control) { note_forced_close(control, id); });
   emit_connection_event(*this, LifecycleEvent::Kind::kConnectionClosed, created_at_);
   return loops;
 }

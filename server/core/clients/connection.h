@@ -116,6 +116,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void tokens_back();
   // Tells the client why, if the protocol can, and ends the connection within a few seconds.
   virtual void close_by_server(const protocol::AmqpError& error) = 0;
+  // As close_by_server(), and the messages of its temporary queues are reported as lost.
+  void force_close(const protocol::AmqpError& error) {
+    note_forced_out();
+    close_by_server(error);
+  }
+  // The broker ends the connection, although the client has neither left nor broken the protocol.
+  void note_forced_out(bool is_forced = true) { is_forced_out_ = is_forced; }
+  bool is_forced_out() const { return is_forced_out_ || is_interrupted(); }
   // As close_by_server(), but unacknowledged messages do not count against a delivery limit.
   void interrupt(const protocol::AmqpError& error) {
     interrupted_ = true;
@@ -244,6 +252,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   virtual void go_on() = 0;
   // Ends the connection if the client has closed its side, although input is left.
   virtual void end_if_hung_up() {}
+  // Comes before release_messages(), while the consumers still exist.
+  virtual void note_unsent() {}
   // The connection is no longer open: cancels its consumers and requeues its unacknowledged
   // messages. Adds the loops that it has sent something to.
   virtual void release_messages(LoopSet* loops) = 0;
@@ -278,6 +288,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Phase phase_ = Phase::kHandshake;
   std::uint8_t pauses_ = 0;
   bool interrupted_ = false;
+  bool is_forced_out_ = false;
   std::shared_ptr<const StopTerms> stop_terms_;
   ChannelList channel_list_;
   RecentRequests recent_requests_;

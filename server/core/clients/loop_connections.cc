@@ -208,7 +208,7 @@ void LoopConnections::close_if(const std::function<bool(const Connection&)>& whi
                                const protocol::AmqpError& error) {
   loop_.assert_home();
   for (const auto& connection : all()) {
-    if (which(*connection)) connection->close_by_server(error);
+    if (which(*connection)) connection->force_close(error);
   }
 }
 

@@ -6,6 +6,7 @@
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/delivery/message_field_reader.h"
 #include "server/core/queues/discards/discard_keeper.h"
+#include "server/core/queues/discards/discards.h"
 #include "server/core/queues/discards/loss_register.h"
 #include "server/core/queues/publish/publishing.h"
 
@@ -48,8 +49,9 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
     budget_.close_claims();
   });
   loop.at(Step::kCloseQueues, [this] {
-    for_each([](QueueHost& host) {
+    for_each([this](QueueHost& host) {
       host.unmark_rest();
+      if (!hands_over_ || host.identity().store_id == 0) discard_transient(host);
       // The log gets the losses of the last seconds.
       host.report_discards();
     });

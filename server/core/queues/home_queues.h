@@ -109,6 +109,8 @@ class HomeQueues {
     hold_for_lease();
   }
   bool is_frozen() const { return is_frozen_; }
+  // The stop keeps the transient messages of stored queues; see transient_handover.h.
+  void note_handover() { hands_over_ = true; }
 
   // For the hosts.
 
@@ -144,6 +146,7 @@ class HomeQueues {
   const std::atomic<MonotonicMs>* lease_until_ = nullptr;  // null: there is no cluster
   bool lease_expired_ = false;
   bool is_frozen_ = false;
+  bool hands_over_ = false;
   TotalsByType totals_;
   LossRegister* losses_ = nullptr;
   DiscardTally of_deleted_queues_;

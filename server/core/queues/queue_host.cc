@@ -118,6 +118,12 @@ void QueueHost::report_discards() {
     const bool is_deletion = what.reason == DiscardReason::kQueueDeleted;
     // prepare_delete() counts the messages of a stream, of which the core has only the newest.
     if (is_deletion && stream_) continue;
+    if (is_deletion && forced_because_ != nullptr) {
+      what.because = forced_because_;
+      what.intended = settings().expected_discards[index_of(what.reason)];
+      statistics_.losses().discards.add(what);
+      continue;
+    }
     if (is_deletion && has_expired_) {
       what.because = "the queue was unused for its expiry time, and was deleted";
     } else if (is_deletion && is_waiting_queue(identity_.name)) {
@@ -485,6 +491,7 @@ void QueueHost::execute(queue::Effects& effects) {
         break;
       case queue::Effect::Kind::kUnused:
       case queue::Effect::Kind::kExpired:
+        forced_because_ = nullptr;
         has_expired_ = effect.kind == queue::Effect::Kind::kExpired;
         queues_of(loop_).report_idle(identity_, has_expired_);
         break;
@@ -530,6 +537,13 @@ QueueHost::DeleteResult QueueHost::prepare_delete(bool if_unused, bool if_empty,
   core_.clear_for_deletion(effects.get());
   execute(*effects);
   return {std::nullopt, ready};
+}
+
+void QueueHost::force_cancel(ConsumerId id) {
+  loop_.assert_home();
+  cancel(id);
+  if (identity_.auto_delete && !dispatcher_->has_consumers())
+    blame_broker("the broker ended the last consumer of this auto-delete queue");
 }
 
 void QueueHost::begin_deletion(bool if_empty) {

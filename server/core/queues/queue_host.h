@@ -173,6 +173,11 @@ class QueueHost final : public queue::store::StoredQueue {
   // Cancels the consumers and empties the queue. The caller then removes the queue from the loop.
   // If the result has an error, nothing has changed.
   DeleteResult prepare_delete(bool if_unused, bool if_empty, const std::string& user = "");
+  // The queue is about to be deleted because of something that the broker has done, so even the
+  // messages of a temporary queue are a loss. `because` is as in Discard.
+  void blame_broker(const char* because) { forced_because_ = because; }
+  // As cancel(), and calls blame_broker() if that ends an auto-delete queue.
+  void force_cancel(ConsumerId id);
   void begin_deletion(bool if_empty);
   // `stays` is true if the deletion was refused, and false if the queue is about to be removed.
   void end_deletion(bool stays);
@@ -243,6 +248,7 @@ class QueueHost final : public queue::store::StoredQueue {
   std::unique_ptr<StopHold> stop_hold_;
   DeadlineTimer timer_;
   queue::store::QueueStore::Key store_key_ = 0;
+  const char* forced_because_ = nullptr;
   int drains_ = 0;
   bool dirty_ = false;
   bool has_durable_publisher_ = false;

@@ -83,6 +83,7 @@ void store_when_loops_close(Loop& control, const HandoverPlan& plan, const Task&
               plan.all.messages - plan.dropped, plan.all.messages);
   }
   const auto prepare = [limit_bytes = plan.bytes_per_queue](Loop& home) {
+    queues_of(home).note_handover();
     // This follows the last delivery marks, which would undo the redelivered flags of the records.
     home.at(Step::kCloseQueues, [&home, limit_bytes] {
       queues_of(home).for_each(

@@ -343,7 +343,10 @@ void Session::on_ack_timeout(ChannelId channel, const OverdueDelivery& overdue) 
       "queue '{}'",
       channel.value, timeout_ms, overdue.delivery_tag,
       tag.empty() ? "basic.get" : "consumer '" + tag + "'", queue);
+  // This ends only the channel's consumers, and the connection stays open.
+  note_forced_out();
   fail(channel, config::precondition_error(text));
+  note_forced_out(false);
 }
 
 ClientConsumers* Session::consumers_of(const ChannelAddress& address) {

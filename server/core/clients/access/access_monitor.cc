@@ -66,7 +66,7 @@ void AccessMonitor::refresh() {
     // Later, because the callers go on working with this connection.
     loop.send(loop.index(), Task([id = connection_.id(), reason](Loop& later) {
                 if (Connection* connection = connections_of(later).find(id))
-                  connection->close_by_server(login_ended_error(reason));
+                  connection->force_close(login_ended_error(reason));
               }));
     return;
   }
@@ -78,7 +78,7 @@ void AccessMonitor::on_tick() {
   if (!connection_.is_open()) return;
   const std::int64_t expires_at_s = client().identity().expires_at_s;
   if (expires_at_s != 0 && connection_.loop().wall_ms() / 1000 >= expires_at_s)
-    return connection_.close_by_server(login_ended_error("credential expired"));
+    return connection_.force_close(login_ended_error("credential expired"));
   if (!client().is_own_user()) follow_backend();
 }
 
@@ -140,7 +140,7 @@ void AccessMonitor::recheck_token(std::uint64_t generation) {
           log_of(LogArea::kAuth)
               .error("connection {}: the new configuration does not accept its token: {}",
                      connection.name(), login.identity ? "it names another user" : login.reason);
-          return connection.close_by_server(login_ended_error("the token is no longer accepted"));
+          return connection.force_close(login_ended_error("the token is no longer accepted"));
         }
         monitor.adopt_token(*login.identity, token, generation);
       });
@@ -209,7 +209,7 @@ void AccessMonitor::cancel_consumers_of(const std::vector<std::string>& queues) 
     const auto cancel = [queue = consumer.queue, id = consumer.id,
                          notice = CancelMail{consumer.to, consumer.key,
                                              CancelMail::Reason::kAccessRevoked}](Loop& home) {
-      if (QueueHost* host = queues_of(home).find(queue)) host->cancel(id);
+      if (QueueHost* host = queues_of(home).find(queue)) host->force_cancel(id);
       home.send(notice.to.loop, notice);
     };
     loop.tell(consumer.queue.loop, Task(cancel));

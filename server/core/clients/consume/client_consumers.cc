@@ -147,7 +147,9 @@ void ClientConsumers::cancel_now(const ClientConsumer& consumer) {
   if (consumer.has_auto_delete_queue)
     connection_.note_left_auto_delete(consumer.queue.loop, consumer.queue_name);
   tell_queue(connection_.loop(), consumer.queue,
-             [id = consumer.id](QueueHost& host) { host.cancel(id); });
+             [id = consumer.id, is_forced = connection_.is_forced_out()](QueueHost& host) {
+               is_forced ? host.force_cancel(id) : host.cancel(id);
+             });
   remove(consumer.key);
 }
 

@@ -45,6 +45,11 @@ LoopGathers::LoopGathers(Loop& loop, std::shared_ptr<GatherUsage> usage)
   loop.at(Step::kCloseQueues, [this] {
     expiry_timer_.reset();
     abandonment_timer_.reset();
+    table_.drop_abandoned(table_.size(), [this](GatherRequester& requester) {
+      if (const auto view = routes_of(loop_).find(requester.vhost))
+        discard(*view, "", {.because = "the broker stopped before a gather had its answer"});
+      return true;
+    });
   });
 }
 

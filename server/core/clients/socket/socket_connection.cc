@@ -92,6 +92,7 @@ std::function<void()> SocketConnection::end_and_close_later(const char* reason) 
 
 void SocketConnection::end_without_closing(const char* reason) {
   finish();
+  watchdog_.discard_unsent();
   if (const std::string problem = transport_->problem(); problem.empty()) {
     if (received_.bytes > 0) log_event(reason);
   } else {
@@ -401,6 +402,8 @@ void SocketConnection::write_output() {
     if (phase() > Phase::kOpen || kind() != ConnectionKind::kClient || is_interrupted())
       return end("connection lost");
     // The reader ends the connection when it has handled the input that has arrived.
+    watchdog_.note_unsent();
+    watchdog_.discard_unsent();
     output_.lose();
     transport_->socket().read_again();
   }

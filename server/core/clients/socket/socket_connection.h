@@ -213,6 +213,7 @@ class SocketConnection : public Connection {
     std::uint64_t times = 0;
   };
 
+  void note_unsent() final { watchdog_.note_unsent(); }
   void watch_socket();
   void on_ready(Socket::Ready what);
   void end_without_closing(const char* reason);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 #include <utility>
 
 #include "server/core/clients/socket/socket_connection.h"
@@ -12,9 +13,16 @@
 
 namespace leveret::server {
 
+struct SocketWatchdog::NotedOutput {
+  SocketConnection::Unsent messages;
+  std::uint64_t bytes = 0;
+};
+
 SocketWatchdog::SocketWatchdog(SocketConnection& connection)
     : connection_(connection),
       deadline_(now() + connection.settings().limits.handshake_timeout_ms) {}
+
+SocketWatchdog::~SocketWatchdog() = default;
 
 MonotonicMs SocketWatchdog::now() const {
   return connection_.loop().now();
@@ -83,7 +91,9 @@ void SocketWatchdog::check_heartbeats() {
     const bool has_sent = std::exchange(unread_bytes_, unread) != unread;
     last_read_ = has_sent || connection_.input_waits() ? now() : std::max(last_read_, last_write_);
   }
-  if (now() - last_read_ >= interval * 5 / 2) connection_.on_heartbeats_missed();
+  if (now() - last_read_ < interval * 5 / 2) return;
+  connection_.note_forced_out();
+  connection_.on_heartbeats_missed();
 }
 
 void SocketWatchdog::check_memory() {
@@ -133,39 +143,54 @@ void SocketWatchdog::close_for_unread_output(MonotonicMs unread_ms) {
           "and {} KiB of output are waiting; make it read while it works, or set a prefetch count",
           connection_.name(), connection_.client().user(), unread_ms / 1000,
           connection_.client_output().size() >> 10);
-  discard_unsent();
   connection_.interrupt(
       protocol::make_error(protocol::ReplyCode::kResourceError, "too much unread output"));
   connection_.end("closed by the server");
 }
 
-void SocketWatchdog::discard_unsent() {
-  static constexpr std::string_view kBecause =
-      "a client that does not use acks had stopped reading, and was disconnected";
+void SocketWatchdog::note_unsent() {
+  if (connection_.client_output().empty()) return;
   SocketConnection::Unsent unsent =
       connection_.find_unsent(connection_.client_output().buffer().view());
-  std::map<QueueId, std::uint64_t> counts;
-  for (const QueueId& queue : unsent.deliveries) ++counts[queue];
   // A partly written message no longer names its consumer, so it counts for the likeliest one.
-  if (unsent.is_cut) {
+  if (unsent.is_cut && connection_.client_output().waits_for_socket()) {
     const std::vector<ConsumerState> all = connection_.consumers();
     if (!unsent.deliveries.empty()) {
-      ++counts[unsent.deliveries.front()];
+      unsent.deliveries.insert(unsent.deliveries.begin(), unsent.deliveries.front());
     } else if (connection_.client_output().has_reply_backlog()) {
       ++unsent.replies;
     } else if (!all.empty() &&
                std::ranges::all_of(all, [](const ConsumerState& it) { return it.terms.no_ack; })) {
-      ++counts[all.front().queue];
+      unsent.deliveries.push_back(all.front().queue);
     }
   }
-  if (unsent.replies > 0)
-    discard(*connection_.client().vhost(), "", {.count = unsent.replies, .because = kBecause});
+  if (unsent.deliveries.empty() && unsent.replies == 0) return;
+  noted_ = std::make_unique<NotedOutput>(
+      NotedOutput{std::move(unsent), connection_.client_output().size()});
+}
+
+void SocketWatchdog::discard_unsent() {
+  const std::unique_ptr<NotedOutput> noted = std::move(noted_);
+  if (!noted) return;
+  const std::string_view because =
+      connection_.is_forced_out()
+          ? "a client that does not use acks had stopped reading, and was disconnected"
+          : kConsumerHasLeft.because;
+  // A closing connection goes on writing. This is exact if its messages have equal sizes.
+  const auto left_of = [&noted, bytes = connection_.client_output().size()](std::uint64_t count) {
+    return std::min(count, (count * bytes + noted->bytes - 1) / noted->bytes);
+  };
+  if (const std::uint64_t replies = left_of(noted->messages.replies); replies > 0)
+    discard(*connection_.client().vhost(), "", {.count = replies, .because = because});
+  const std::span<const QueueId> deliveries = noted->messages.deliveries;
+  std::map<QueueId, std::uint64_t> counts;
+  for (const QueueId& queue : deliveries.last(left_of(deliveries.size()))) ++counts[queue];
   for (const auto& [queue, count] : counts) {
-    tell_queue(connection_.loop(), queue, [found = count](QueueHost& host) {
+    tell_queue(connection_.loop(), queue, [found = count, because](QueueHost& host) {
       if (host.stream() != nullptr) return;
       const std::uint64_t lost = std::min(found, host.core().departures().balance().acknowledged);
       host.core().departures().count_as_discarded(lost);
-      discard(host, {.count = lost, .because = kBecause});
+      discard(host, {.count = lost, .because = because});
     });
   }
 }

@@ -8,6 +8,7 @@
 #include "server/core/control/queues/queue_deletion.h"
 #include "server/core/control/routes/exchanges.h"
 #include "server/core/durability/waiting_queue_names.h"
+#include "server/core/queues/home_queues.h"
 #include "server/core/queues/publish/delayed_message.h"
 #include "server/runtime/process/log_area.h"
 
@@ -116,6 +117,10 @@ void schedule_auto_deletes(Control& control, const config::NonDurableRows& rows)
     if (!row.was_used || record == nullptr) continue;
     record->was_used = true;
     control.loop.call_at(due, [&control, queue, id = record->id](Loop&) {
+      tell_queue(control.loop, id, [](QueueHost& host) {
+        if (host.counts().consumers == 0)
+          host.blame_broker("no consumer returned to this auto-delete queue after a leader change");
+      });
       delete_idle_queue(control, queue.vhost, queue.name, id, /*expired=*/false);
     });
   }

@@ -430,6 +430,18 @@ void delete_queues(Control& control, Vhost& vhost, const std::vector<std::string
   }
 }
 
+void note_forced_close(Control& control, ConnectionId id) {
+  const Connections::Connection* connection = control.connections.find(id);
+  if (connection == nullptr) return;
+  for (const std::string& name : connection->exclusive_queues) {
+    const QueueRecord* queue = find_queue(control, connection->info.vhost, name);
+    if (queue == nullptr) continue;
+    tell_queue(control.loop, queue->id, [](QueueHost& host) {
+      host.blame_broker("the broker closed the connection that owned this exclusive queue");
+    });
+  }
+}
+
 void close_connection(Control& control, ConnectionId id, const Reply<Done>& reply) {
   const auto connection = control.connections.take(id);
   Vhost* vhost = connection ? control.vhosts.find(connection->info.vhost) : nullptr;

@@ -25,6 +25,8 @@ void await_deletions(Control& control, const std::string& vhost_name,
 // are decided, with one of the errors if there was any. REQUIRES: they exist.
 void delete_queues(Control& control, Vhost& vhost, const std::vector<std::string>& names,
                    const std::function<void(const ErrorResult&)>& then);
+// Before close_connection(): the messages in the connection's exclusive queues will be a loss.
+void note_forced_close(Control& control, ConnectionId id);
 // Forgets the connection, and replies when its exclusive queues are gone everywhere.
 void close_connection(Control& control, ConnectionId id, const Reply<Done>& reply);
 

@@ -51,6 +51,8 @@ bool is_intended(const QueueIdentity& queue, const config::QueueSettings& settin
       return is_temporary;
     case DiscardReason::kQueueDeleted:
       return is_temporary || managed_queues->traits_of(queue.name).is_session;
+    case DiscardReason::kUndeliverable:
+      return is_temporary && what.because == kConsumerHasLeft.because;
     case DiscardReason::kDuplicate:
     case DiscardReason::kPurged:
       return true;
@@ -62,6 +64,16 @@ bool is_intended(const QueueIdentity& queue, const config::QueueSettings& settin
 void discard(QueueHost& queue, Discard what) {
   what.intended = is_intended(queue.identity(), queue.settings(), what);
   queue.statistics().losses().discards.add(what);
+}
+
+void discard_transient(QueueHost& queue) {
+  if (queue.stream() != nullptr) return;
+  const std::uint64_t count = queue.core().storage().count_transient().messages;
+  if (count == 0) return;
+  discard(queue, {.count = count,
+                  .because = queue.identity().durable
+                                 ? "the broker stopped, and they were transient"
+                                 : "the broker stopped, and the queue is not durable"});
 }
 
 void discard_refused(Loop& loop, QueueHost& queue, const queue::MessageRef& message) {

@@ -33,8 +33,11 @@ void discard(const VhostView& vhost, std::string_view exchange, const Discard& w
 // For a delivery without an ack that is not written to its client. Call it on any loop with queues,
 // also in the middle of a queue's command.
 void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what);
-// A consumer without acks accepts the loss of what is on its way when it leaves.
-inline constexpr Discard kConsumerHasLeft{.intended = true};
+// For what is on its way when such a consumer leaves. That is intended only in a temporary queue.
+inline constexpr Discard kConsumerHasLeft{
+    .because = "a consumer that does not use acks left before they were sent"};
+// At a stop: counts the messages that the queue has not stored.
+void discard_transient(QueueHost& queue);
 
 struct LostDeadLetter {
   QueueId source;  // the queue in which the message has died, which may be deleted by now

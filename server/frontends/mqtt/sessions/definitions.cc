@@ -11,6 +11,7 @@
 #include "server/core/control/queues/queues.h"
 #include "server/core/control/routes/bindings.h"
 #include "server/core/control/routes/exchanges.h"
+#include "server/core/queues/home_queues.h"
 #include "server/core/queues/queue_host.h"
 #include "server/frontends/mqtt/client_ids.h"
 #include "server/frontends/mqtt/sessions/names.h"
@@ -169,7 +170,14 @@ void delete_if_orphaned(Control& control, const std::string& vhost_name, const s
   const bool is_needed = client_id
                              ? vhost->queues.contains(session_queue_name(*client_id))
                              : vhost->exchanges.contains(name) || !is_group_queue(name, *record);
-  if (!is_needed) delete_queues(control, *vhost, {name}, [](const ErrorResult&) {});
+  if (is_needed) return;
+  // A restart or a forced close can end the last session, too.
+  if (!client_id) {
+    tell_queue(control.loop, record->id, [](QueueHost& host) {
+      host.blame_broker("the shared subscription had no session left");
+    });
+  }
+  delete_queues(control, *vhost, {name}, [](const ErrorResult&) {});
 }
 
 // The check waits until the present changes are stored, because a rollback would undo them.
