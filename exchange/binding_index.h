@@ -70,6 +70,7 @@ struct ExchangeRecord : Endpoint {
 
   Outgoing outgoing;
   bool is_router = false;
+  ExchangeType routes_as = ExchangeType::kDirect;
   std::size_t ambiguous_bindings = 0;  // see RouteBuilder::has_ambiguous_types()
 };
 

@@ -29,16 +29,17 @@ struct MatchContext {
   // For BindingRules.
   DestinationCollector group_collector;
   std::vector<QueueId> rule_groups;
-  BodyProblem body_problem = BodyProblem::kNone;  // See RouteOutcome.
+  std::vector<UnreadRule> unread_rules;
   bool keys_only = false;       // the exchange that is asked now is to leave its rules aside
   bool took_slip_step = false;  // See RouteOutcome.
-  // The rule that has cost the most so far.
-  struct Costliest {
+  // See IndexSearch::Visitor::note_work(). A rule can have several steps.
+  struct CostlyStep {
     std::uint64_t work = 0;
     const Recipient* recipient = nullptr;
     std::string_view exchange;
     RouterCounters* counters = nullptr;
-  } costliest;
+  };
+  std::vector<CostlyStep> costly_steps;
   // Null until a message with a deduplication value meets an exchange that looks at it.
   std::shared_ptr<DeduplicationClaims> claims;
 
@@ -46,7 +47,8 @@ struct MatchContext {
     found.begin(queues);
     headers.forget();
     fields.forget(work_max);
-    costliest.work = 0;
+    costly_steps.clear();
+    unread_rules.clear();
     claims.reset();
     histories.clear();
   }

@@ -9,6 +9,8 @@
 #include "config/model/exchange_rules.h"
 #include "config/model/router_binding.h"
 #include "exchange/binding_index.h"
+#include "exchange/content/binding_rules.h"
+#include "exchange/content/bypassed_rules.h"
 #include "exchange/content/rule_register.h"
 #include "exchange/route_tables.h"
 #include "exchange/types/delayed.h"
@@ -64,6 +66,7 @@ struct RouteBuilder::State {
   StringMap<QueueRecord*> queues;
   BindingIndex bindings;
   RuleRegister rules;
+  BypassedRules bypassed_rules;
   std::map<std::string, std::int64_t> ignored_rules;
   std::int64_t last_ordinal = 0;
 
@@ -128,6 +131,7 @@ BindingRecord* RouteBuilder::State::find_binding(const Binding& binding) const {
 
 void RouteBuilder::State::count_binding(const BindingRecord& record, int change) {
   MqttFilters::count_binding(record, change, &tables);
+  bypassed_rules.count(record, change);
   if (record.has_extra_rule) tables.extra_rules += static_cast<std::size_t>(change);
   if (!record.ignores_rule) return;
   const auto at = ignored_rules.try_emplace(std::string(record.source->name.view())).first;
@@ -180,6 +184,7 @@ void RouteBuilder::put_exchange(const ExchangeSpec& spec) {
   const ExchangeSlot slot = state_->take_slot();
   auto* record = new ExchangeRecord(spec.name, slot);
   record->is_router = is_router(spec);
+  record->routes_as = routing_type(spec);
   if (record->is_router) ++state_->tables.routers;
   if (routing_type(spec) == ExchangeType::kRoutingSlip) ++state_->tables.slip_exchanges;
   const auto name = [&] { return record->name; };
@@ -376,6 +381,21 @@ void RouteBuilder::set_control_queues(std::vector<QueueId> queues) {
 
 const std::map<std::string, std::int64_t>& RouteBuilder::ignored_rules() const {
   return state_->ignored_rules;
+}
+
+bool RouteBuilder::exists_with_and_without_rule(const Binding& binding) const {
+  const BindingRecord* record = state_->find_binding(binding);
+  return record != nullptr && state_->bypassed_rules.involves(*record);
+}
+
+std::optional<Binding> RouteBuilder::bypassed_rule(std::string_view exchange) const {
+  return state_->bypassed_rules.any_of(state_->find_exchange(exchange));
+}
+
+std::optional<CostlyRuleRecord::Event> RouteBuilder::costly_extra_rule(
+    std::string_view exchange) const {
+  const Exchange* found = state_->tables.find_exchange(exchange);
+  return found != nullptr && found->rules ? found->rules->costly_rule().last() : std::nullopt;
 }
 
 void RouteBuilder::set_leaving(QueueId id, bool is_leaving) {

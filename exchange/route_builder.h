@@ -84,6 +84,11 @@ class RouteBuilder {
   std::int64_t next_expiry_ms() const;
   // The number of bindings with Binding::ignores_rule, by their source.
   const std::map<std::string, std::int64_t>& ignored_rules() const;
+  // See BypassedRules.
+  bool exists_with_and_without_rule(const Binding& binding) const;
+  std::optional<Binding> bypassed_rule(std::string_view exchange) const;
+  // As RouterCounters::costly_rule, for an exchange that is not a router.
+  std::optional<CostlyRuleRecord::Event> costly_extra_rule(std::string_view exchange) const;
 
   void set_control_queues(std::vector<QueueId> queues);
   // See RouteTables::leaving_queues. remove_queue() ends that state too.

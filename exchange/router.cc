@@ -24,6 +24,13 @@ bool visit_alternate(const RouteTables& tables, const Exchange& exchange, MatchC
   return alternate != nullptr;
 }
 
+// Whether a message that the exchange gives to nobody is left out on purpose. What rules leave out
+// is meant for the alternate exchange, even if that is missing.
+bool filters(const Exchange& exchange, bool has_met_rule) {
+  return has_met_rule || exchange.routes_as == ExchangeType::kRouter ? exchange.alternate.empty()
+                                                                     : exchange.is_filter;
+}
+
 // Asks the exchanges that are to be visited, and those that they lead to.
 RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& request,
                            Alternates alternates, MatchContext& context) {
@@ -55,11 +62,10 @@ RouteOutcome ask_exchanges(const RouteTables& tables, const RouteRequest& reques
     if (context.found.given() != given_before || alternates == Alternates::kIgnored) continue;
     if (visit_alternate(tables, exchange, context)) continue;
     using enum RouteEvent::Kind;
-    context.found.note({*slot, exchange.is_filter || has_met_rule ? kFiltered : kUnmatched});
+    context.found.note({*slot, filters(exchange, has_met_rule) ? kFiltered : kUnmatched});
     if (!request.probe) exchange.matcher->note_unroutable();
   }
   outcome.took_slip_step = std::exchange(context.took_slip_step, false);
-  outcome.body_problem = std::exchange(context.body_problem, BodyProblem::kNone);
   return outcome;
 }
 
@@ -105,7 +111,20 @@ RouteOutcome give_up(MatchContext& context, std::vector<QueueId>* queues) {
   context.found.begin(queues);
   context.histories.clear();
   context.claims.reset();
+  context.unread_rules.clear();
   return {.status = RouteStatus::kTooCostly, .cacheable = false};
+}
+
+// Keeps the unread rules whose destinations have not got the message. Returns the problem of one.
+[[gnu::cold]] ReadProblem keep_missed(MatchContext& context, const std::vector<QueueId>& queues) {
+  std::erase_if(context.unread_rules, [&](const UnreadRule& rule) {
+    if (rule.recipient == nullptr) return false;
+    const Destination& to = rule.recipient->destination;
+    if (!to.is_exchange()) return std::ranges::find(queues, to.queue_id()) != queues.end();
+    return std::ranges::count(context.found.events(), to.exchange_slot(), &RouteEvent::exchange) >
+           0;
+  });
+  return context.unread_rules.empty() ? ReadProblem::kNone : context.unread_rules.front().problem;
 }
 
 }  // namespace
@@ -134,13 +153,24 @@ const RouteEvents& Router::events() const {
   return context_->found.events();
 }
 
+const std::vector<UnreadRule>& Router::unread_rules() const {
+  return context_->unread_rules;
+}
+
 std::uint64_t Router::rule_work() const {
   return context_->fields.budget().spent();
 }
 
 CostlyRule Router::costly_rule() const {
-  const MatchContext::Costliest& costliest = context_->costliest;
-  LEVERET_ASSERT(costliest.work > 0);
+  using Step = MatchContext::CostlyStep;
+  std::vector<Step> steps = context_->costly_steps;
+  LEVERET_ASSERT(!steps.empty());
+  // The last step of each rule gets the sum of its steps.
+  std::ranges::sort(steps, {}, &Step::recipient);
+  for (std::size_t i = 1; i < steps.size(); ++i) {
+    if (steps[i].recipient == steps[i - 1].recipient) steps[i].work += steps[i - 1].work;
+  }
+  const Step costliest = std::ranges::max(steps, {}, &Step::work);
   const protocol::FieldTable arguments(costliest.recipient->arguments.view());
   return {costliest.exchange, costliest.recipient->destination_name.view(),
           arguments.get(config::kRuleArgument).payload, costliest.counters};
@@ -170,6 +200,8 @@ RouteOutcome Router::route(const RouteSnapshot& snapshot, const RouteRequest& re
   }
   RouteOutcome outcome = ask_exchanges(tables, request, Alternates::kFollowed, context);
   if (context.fields.budget().exceeded()) return give_up(context, queues);
+  if (!context.unread_rules.empty()) [[unlikely]]
+    outcome.read_problem = keep_missed(context, *queues);
   outcome.to_control_queue =
       tables.control_queues && std::any_of(queues->begin(), queues->end(), [&](const QueueId& id) {
         return tables.is_control_queue(id);

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
+#include "config/rule/read_problem.h"
 #include "config/rule/work_budget.h"
-#include "exchange/content/body_problem.h"
 #include "exchange/route_event.h"
 #include "exchange/route_snapshot.h"
 #include "protocol/field_table.h"
@@ -16,7 +16,10 @@ namespace leveret::exchange {
 
 class DeduplicationClaims;
 struct MatchContext;
+struct Recipient;
 struct RouterCounters;
+
+using config::rule::ReadProblem;
 
 // The key by which x-routing-slip exchanges route. Where an entry is missing, the next line
 // applies.
@@ -80,6 +83,14 @@ struct CostlyRule {
   RouterCounters* counters = nullptr;  // of the exchange; null: nobody counts
 };
 
+// A binding whose rule could not read a message, and whose destination has not got it in another
+// way. It points into the snapshot.
+struct UnreadRule {
+  std::string_view exchange;
+  const Recipient* recipient;  // Null for the rules that were too many to examine.
+  ReadProblem problem;
+};
+
 struct RouteOutcome {
   RouteStatus status = RouteStatus::kOk;
   // The same exchange, key and extra keys give the same queues under this snapshot whatever else
@@ -91,8 +102,8 @@ struct RouteOutcome {
   bool took_slip_step = false;
   // One of the queues is a router's control queue.
   bool to_control_queue = false;
-  // Why a rule could not read the body, at an exchange where no rule has matched.
-  BodyProblem body_problem = BodyProblem::kNone;
+  // That of one of Router::unread_rules(), if there are any.
+  ReadProblem read_problem = ReadProblem::kNone;
 };
 
 // Finds the queues a message goes to: bindings, exchange-to-exchange bindings, alternate exchanges.
@@ -122,6 +133,8 @@ class Router {
   std::shared_ptr<DeduplicationClaims> take_claims();
   // The events of the last route().
   const RouteEvents& events() const;
+  // Of the last route(). Their number is limited, and each exchange lists a destination once.
+  const std::vector<UnreadRule>& unread_rules() const;
   // What rules have spent in the last route().
   std::uint64_t rule_work() const;
   // REQUIRES: the last route() was kTooCostly, and its snapshot is still alive.

@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string>
 
+#include "config/rule/read_problem.h"
+
 // The figures that a MessageQueue reports.
 namespace leveret::queue {
 
@@ -53,6 +55,9 @@ struct SelectionCounts {
   std::uint64_t auto_ack_consumers = 0;  // Counted only if the queue limits its groups.
   bool is_paced = false;                 // The delivery rate allows no delivery at the moment.
   bool has_free_group = false;           // Groups take turns, and one may be below its limit.
+  // How often a rule could not read a message, and the last cause.
+  std::uint64_t unread = 0;
+  config::rule::ReadProblem read_problem = {};
 };
 
 // The group in which the most messages are known to wait.

@@ -56,7 +56,7 @@ module(links/federation transfer link_loops amqp_client clients control events q
 
 module(management/statistics COLD mqtt retained replication clients control queues durability alarms auth loop process counters)
 module(management/ui COLD http json)
-module(management/diagnosis COLD mqtt replication ui statistics routers transfer shovels federation queues durability net loop options)
+module(management/diagnosis COLD mqtt replication ui statistics routers transfer shovels federation control queues durability net loop options)
 module(management/api COLD mqtt retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
 module(management/prometheus COLD mqtt api diagnosis retained replication statistics federation clients control queues http loop counters)
 

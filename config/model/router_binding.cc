@@ -1,5 +1,6 @@
 #include "config/model/router_binding.h"
 
+#include <map>
 #include <string>
 
 #include "config/rule/parser.h"
@@ -17,6 +18,21 @@ bool has_extra_rule(std::string_view type, protocol::FieldTable arguments) {
 
 std::string only_rule_of(protocol::FieldTable arguments) {
   return protocol::FieldTableBuilder().value(kRuleArgument, arguments.get(kRuleArgument)).take();
+}
+
+std::optional<std::string> binding_without_rule(std::string_view type, std::string_view routing_key,
+                                                protocol::FieldTable arguments) {
+  if ((!takes_extra_rules(type) && type != "x-router") || arguments.find("x-bound-from"))
+    return std::nullopt;
+  if (type != "headers") return std::string(type == "fanout" ? "" : routing_key);
+  std::map<std::string_view, protocol::FieldValue> sorted;
+  for (const auto& [name, value] : arguments) {
+    if (name != kRuleArgument && (name != "x-match" || value.string() != "all"))
+      sorted.emplace(name, value);
+  }
+  protocol::FieldTableBuilder headers;
+  for (const auto& [name, value] : sorted) headers.value(name, value);
+  return headers.take();
 }
 
 std::optional<protocol::AmqpError> read_router_binding(protocol::FieldTable arguments,

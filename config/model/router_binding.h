@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "config/rule/expression.h"
@@ -25,6 +26,14 @@ bool takes_extra_rules(std::string_view type);
 bool has_extra_rule(std::string_view type, protocol::FieldTable arguments);
 // A table with x-rule alone. Only routers know x-priority.
 std::string only_rule_of(protocol::FieldTable arguments);
+// Returns a text that is equal for bindings of this exchange type which are the same apart from
+// their rules. Returns nothing if the type takes no rules, or if a federation link has made the
+// binding for a remote queue.
+std::optional<std::string> binding_without_rule(std::string_view type, std::string_view routing_key,
+                                                protocol::FieldTable arguments);
+inline constexpr std::string_view kBypassedRuleWarning =
+    "the same binding also exists without a rule, and passes on the messages that the rule leaves "
+    "out; remove the binding without x-rule";
 
 // A rule that does not parse gives error 406, with the column and what was expected there.
 std::optional<protocol::AmqpError> read_router_binding(protocol::FieldTable arguments,

@@ -4,6 +4,7 @@
 #include <array>
 #include <bit>
 #include <cmath>
+#include <optional>
 #include <utility>
 
 #include "config/rule/addresses.h"
@@ -173,16 +174,85 @@ class Evaluation {
 
   Value value_for(const Expression& part, const Value& element) {
     element_ = element;
-    return value_of(part);
+    Value value = value_of(part);
+    if (has_met_problem() && value.kind == Value::Kind::kNull) value = Value::of_problem(problem_);
+    return value;
+  }
+
+  bool has_met_problem() const { return problem_ != ReadProblem::kNone; }
+
+  // Returns kNone if the condition has the `wanted` result, and a problem if it might have without
+  // that problem. Otherwise returns nothing.
+  [[gnu::cold]] std::optional<ReadProblem> obstacle_to(bool wanted, const Expression& part) {
+    if (part.op == Operator::kNot) return obstacle_to(!wanted, part.operands[0]);
+    if (part.op == Operator::kAny) return obstacle_in_elements(wanted, part);
+    if (part.op == Operator::kAnd || part.op == Operator::kOr) {
+      return combine_obstacles(
+          (part.op == Operator::kAnd) == wanted, {0, part.operands.size()},
+          [&](std::size_t i) { return obstacle_to(wanted, part.operands[i]); });
+    }
+    problem_ = ReadProblem::kNone;
+    const Truth truth = truth_of(part);
+    if (truth == known(wanted)) return ReadProblem::kNone;
+    // CAST(x AS NUMBER) IS NULL has a reliable answer, but body.x IS NULL has none without the
+    // body.
+    const bool is_open = truth == Truth::kUnknown ? has_met_problem() : is_body_problem(problem_);
+    return is_open ? std::optional(problem_) : std::nullopt;
   }
 
  private:
+  template <typename ObstacleAt>
+  std::optional<ReadProblem> combine_obstacles(bool needs_all,
+                                               std::pair<std::size_t, std::size_t> range,
+                                               const ObstacleAt& obstacle_at) {
+    auto result = needs_all ? std::optional(ReadProblem::kNone) : std::nullopt;
+    for (auto [i, end] = range; i < end && budget_.spend(1); ++i) {
+      const std::optional<ReadProblem> one = obstacle_at(i);
+      if (needs_all ? !one : one == ReadProblem::kNone) return one;
+      if (one && one != ReadProblem::kNone) result = one;
+    }
+    return result;
+  }
+
+  std::optional<ReadProblem> obstacle_in_elements(bool wanted, const Expression& any) {
+    const Elements elements = message_.get_each(*any.operands[1].field);
+    const Value outer_element = element_;
+    const auto result =
+        combine_obstacles(!wanted, range_in(elements, any.operands[1]), [&](std::size_t i) {
+          element_ = elements[i];
+          positions_[any.variable] = static_cast<std::uint32_t>(i);
+          if (any.variable == 0 || element_.exists()) return obstacle_to(wanted, any.operands[0]);
+          return element_.is_unread() ? std::optional(element_.problem()) : std::nullopt;
+        });
+    element_ = outer_element;
+    return result;
+  }
+
+  void note_problem_of(const Value& value) {
+    if (value.is_unread()) [[unlikely]]
+      problem_ = value.problem();
+  }
+
+  Value read(const Expression& field) {
+    Value value = field.variable == 0 ? message_.get(*field.field) : member_of_variable(field);
+    note_problem_of(value);
+    return value;
+  }
+
+  // Returns the result of a conversion, and notes the problem if that is NULL.
+  Value or_problem(const Value& result, ReadProblem problem) {
+    if (result.kind == Value::Kind::kNull) problem_ = problem;
+    return result;
+  }
+
   Value value_of(const Expression& part) {
     if (!budget_.spend(kNodeWork)) return {};
-    if (part.op == Operator::kField)
-      return part.variable == 0 ? message_.get(*part.field) : member_of_variable(part);
+    if (part.op == Operator::kField) return read(part);
     if (part.op == Operator::kConstant) return part.constant;
-    if (part.op == Operator::kElement) return element_;
+    if (part.op == Operator::kElement) {
+      note_problem_of(element_);
+      return element_;
+    }
     if (part.op <= Operator::kRemainder) return arithmetic(part);
     if (part.op == Operator::kLength) return length_of(part.operands[0]);
     if (part.op == Operator::kToNumber) return to_number(part.operands[0]);
@@ -216,9 +286,10 @@ class Evaluation {
     const TextStack::Scope scope(message_.texts());
     const Value value = value_of(operand);
     if (value.is_number()) return value;
-    if (value.kind != Value::Kind::kText) return {};
-    return budget_.spend(kNodeWork + value.text.size() * kConvertedByteWork) ? number_in(value.text)
-                                                                             : Value{};
+    if (value.kind == Value::Kind::kNull ||
+        !budget_.spend(kNodeWork + value.text.size() * kConvertedByteWork))
+      return {};
+    return or_problem(number_in(value.text), ReadProblem::kNotNumber);
   }
 
   // The result lives until the caller's TextStack::Scope ends.
@@ -237,13 +308,16 @@ class Evaluation {
     const Value value = value_of(call.operands[0]);
     if (call.op == Operator::kAbsolute) return absolute(value);
     if (call.op == Operator::kToTimestamp && value.is_number()) return value;
-    if (value.kind != Value::Kind::kText) return {};
+    const bool parses = call.op == Operator::kToTimestamp || call.op == Operator::kAddressKey;
+    if (parses ? value.kind == Value::Kind::kNull : value.kind != Value::Kind::kText) return {};
     if (call.op == Operator::kSubstring) return substring(call, value.text);
     if (call.op == Operator::kUnpack) return unpack(call, value.text);
     budget_.spend(kShortParseWork);
-    if (call.op == Operator::kToTimestamp) return timestamp_in(value.text);
+    if (call.op == Operator::kToTimestamp)
+      return or_problem(timestamp_in(value.text), ReadProblem::kNotTime);
     char* key = message_.texts().push(kAddressKeyBytes);
-    return write_address_key(value.text, key) ? Value::of_text({key, kAddressKeyBytes}) : Value{};
+    return write_address_key(value.text, key) ? Value::of_text({key, kAddressKeyBytes})
+                                              : or_problem({}, ReadProblem::kNotAddress);
   }
 
   // As in SQL, the positions before the first character count for the length.
@@ -264,11 +338,12 @@ class Evaluation {
 
   Value unpack(const Expression& call, std::string_view bytes) {
     const std::int64_t offset = position_in(value_of(call.operands[1])).value_or(-1);
-    if (offset < 0 || offset > std::ssize(bytes)) return {};
+    if (offset < 0) return {};
+    if (offset > std::ssize(bytes)) return or_problem({}, ReadProblem::kTooShort);
     const auto format = std::bit_cast<PackedFormat>(call.operands[2].constant.integer);
     const Value value = format.read(bytes.substr(static_cast<std::size_t>(offset)));
     budget_.spend(value.text.size() / kComparedBytesPerUnit);
-    return value;
+    return or_problem(value, ReadProblem::kTooShort);
   }
 
   // The indexes of those values of a field that belong to the current element of its variable.
@@ -305,6 +380,7 @@ class Evaluation {
       element_ = elements[i];
       positions_[any.variable] = static_cast<std::uint32_t>(i);
       const bool lacks_array = any.variable != 0 && !element_.exists() && budget_.spend(kNodeWork);
+      if (lacks_array) note_problem_of(element_);
       result = std::max(result, lacks_array ? Truth::kUnknown : truth_of(any.operands[0]));
     }
     element_ = outer_element;
@@ -327,7 +403,7 @@ class Evaluation {
       case Operator::kIsNull:
         return known(value.kind == Value::Kind::kNull);
       case Operator::kExists:
-        return known(value.exists());
+        return value.is_unread() ? Truth::kUnknown : known(value.exists());
       case Operator::kIsDistinct:
         return are_distinct(value, value_of(part.operands[1]), budget_);
       case Operator::kRegex:
@@ -374,6 +450,7 @@ class Evaluation {
   Value element_;
   // For each variable, the index of its element among all values of its field.
   std::array<std::uint32_t, kVariablesMax + 1> positions_{};
+  ReadProblem problem_ = ReadProblem::kNone;  // The last one that was met.
 };
 
 }  // namespace
@@ -381,6 +458,19 @@ class Evaluation {
 bool holds(const Expression& rule, FieldSource& message) {
   return Evaluation(message, nullptr).truth_of(rule) == Truth::kTrue &&
          !message.budget().exceeded();
+}
+
+RuleResult apply_rule(const Expression& rule, FieldSource& message) {
+  WorkBudget& budget = message.budget();
+  const WorkBudget before = budget;
+  Evaluation evaluation(message, nullptr);
+  const Truth truth = evaluation.truth_of(rule);
+  if (budget.exceeded()) return {};
+  if (truth == Truth::kTrue || !evaluation.has_met_problem()) return {truth == Truth::kTrue};
+  const WorkBudget after = std::exchange(budget, before);
+  const ReadProblem problem = evaluation.obstacle_to(true, rule).value_or(ReadProblem::kNone);
+  if (budget.spent() < after.spent()) budget = after;
+  return {false, budget.exceeded() ? ReadProblem::kNone : problem};
 }
 
 Value compute(const Expression& part, const Value& element, FieldSource& message) {

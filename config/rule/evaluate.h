@@ -52,6 +52,8 @@ class MemberVisitor {
   virtual std::size_t missing() const = 0;
   // Returns where the member's value must be written, or null if the member is not wanted.
   virtual Value* place_for(std::string_view name) = 0;
+  // Takes the place of all members if the body cannot be read.
+  virtual void note_unread(ReadProblem problem) = 0;
 
  protected:
   ~MemberVisitor() = default;
@@ -61,7 +63,8 @@ class MemberVisitor {
 class FieldSource {
  public:
   virtual ~FieldSource() = default;
-  // Returns NULL if the message lacks the field. Text stays valid until the next message.
+  // Returns NULL if the message lacks the field, and Value::of_problem() if it cannot tell. Text
+  // stays valid until the next message.
   virtual Value get(const Field& field) = 0;
   // Returns the values of a field with [*]. An empty array adds no value. Where the path ends early
   // or [*] meets something other than an array, it adds one NULL.
@@ -86,6 +89,15 @@ class FieldSource {
 // KiB. It also returns false as soon as the message's budget is exceeded, so the caller must check
 // the budget before it trusts the result.
 bool holds(const Expression& rule, FieldSource& message);
+
+struct RuleResult {
+  bool holds = false;
+  // Set if the rule does not hold, but might if it had been able to read everything.
+  ReadProblem problem = ReadProblem::kNone;
+};
+
+// As holds(). A rule that meets a problem is evaluated twice, and charged once.
+RuleResult apply_rule(const Expression& rule, FieldSource& message);
 
 // Returns the value of a part of a rule, in which kElement stands for `element`. Text in the result
 // lives until the caller's TextStack::Scope ends.

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "config/rule/read_problem.h"
 #include "protocol/field_table.h"
 
 namespace leveret::config::rule {
@@ -41,13 +42,19 @@ struct Value {
   static Value of_digits(std::string_view text);
   // A field that is present, and has the value null or void.
   static Value of_null() { return {Kind::kNull, 1}; }
+  // The NULL for what could not be read. With kNone, it is that of a missing field.
+  static Value of_problem(ReadProblem why) {
+    return {Kind::kNull, -static_cast<std::int64_t>(why)};
+  }
   static Value of_text(std::string_view value) { return {Kind::kText, 0, 0, value}; }
   // An array whose elements were counted. Other opaque values have an `integer` of 0.
   static Value of_array(std::int64_t size) { return {Kind::kOpaque, size + 1}; }
   // A timestamp becomes seconds, a decimal the nearest double, a byte array text, and void NULL.
   static Value of_header(const protocol::FieldValue& value);
 
-  bool exists() const { return kind != Kind::kNull || integer != 0; }
+  bool exists() const { return kind != Kind::kNull || integer > 0; }
+  bool is_unread() const { return kind == Kind::kNull && integer < 0; }
+  ReadProblem problem() const { return static_cast<ReadProblem>(is_unread() ? -integer : 0); }
   // Whether it is a whole number beyond 64 bits that wide() can return.
   bool is_wide() const {
     return kind == Kind::kReal && std::abs(real) >= 0x1p63 && std::abs(real) < 0x1p114;

@@ -229,6 +229,29 @@ class DefinitionWarnings {
     }
   }
 
+  void check_bypassed_rules() {
+    std::map<std::tuple<Name, Name, Name, DestinationKind, std::string>, const YamlValue*>
+        with_rule;
+    for (const bool collects : {true, false}) {
+      for (std::size_t i = 0; i < sources_.bindings.size(); ++i) {
+        const BindingDefinition& it = all_.bindings[i];
+        const protocol::FieldTable arguments(it.arguments);
+        if (arguments.find(kRuleArgument).has_value() != collects) continue;
+        const std::string_view type = routing_types_[it.vhost][it.source];
+        const auto rest = binding_without_rule(type, it.routing_key, arguments);
+        if (!rest || (collects && type != "x-router" && !has_extra_rule(type, arguments))) continue;
+        const decltype(with_rule)::key_type key{it.vhost, it.source, it.destination,
+                                                it.destination_kind, *rest};
+        if (collects) {
+          with_rule.emplace(key, &sources_.bindings[i]);
+        } else if (const auto found = with_rule.extract(key)) {
+          warn(*found.mapped(), std::string(kBypassedRuleWarning));
+        }
+      }
+      if (with_rule.empty()) return;
+    }
+  }
+
  private:
   using Name = std::string_view;
 
@@ -361,6 +384,7 @@ void warn_about_definitions(const YamlFields& top, const DefinitionSources& sour
   warnings.check_exchange_references();
   warnings.check_upstream_references();
   warnings.check_bindings();
+  warnings.check_bypassed_rules();
 }
 
 }  // namespace leveret::config

@@ -23,7 +23,7 @@ BoundKey with_only_rule(BoundKey binding) {
 
 BindingRules::BindingRules(ExchangeSpec spec)
     : type_(spec.type), selector_(make_matcher(spec)), reader_(spec) {
-  // They limit how often the log names a costly rule.
+  // For costly_rule().
   spec.counters = std::make_shared<RouterCounters>();
   reader_.configure(spec);
 }
@@ -86,6 +86,18 @@ bool BindingRules::match(const RouteRequest& request, MatchContext& context) con
   std::swap(context.found, context.group_collector);
   for (const QueueId& group : context.rule_groups)
     reader_.match_rules(*groups_.find(group.index), request, context);
+  return !context.rule_groups.empty();
+}
+
+bool BindingRules::meets_rule(ExchangeType type, const Binding& binding,
+                              const RouteRequest& request) {
+  BindingRules rules({.type = type});
+  rules.selector_->add(
+      rules.condition_of({SharedString(binding.routing_key), SharedString(binding.arguments),
+                          Destination::queue({0, 1, 0})}));
+  MatchContext context;
+  context.begin(&context.rule_groups);
+  rules.selector_->match(request, context);
   return !context.rule_groups.empty();
 }
 

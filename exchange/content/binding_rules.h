@@ -24,9 +24,12 @@ class BindingRules {
   void add(const BoundKey& binding);
   void remove(const BoundKey& binding);
   bool empty() const { return groups_.empty(); }
+  const CostlyRuleRecord& costly_rule() const { return reader_.counters()->costly_rule; }
 
   // Returns whether the message has met a rule, true or not.
   bool match(const RouteRequest& request, MatchContext& context) const;
+  // Whether the message matches the key or the headers of a binding, whatever its rule says.
+  static bool meets_rule(ExchangeType type, const Binding& binding, const RouteRequest& request);
 
  private:
   // The binding without its rule and its destination, and without what the type ignores.

@@ -14,7 +14,8 @@ using config::rule::IndexEntry;
 using config::rule::IndexSearch;
 using config::rule::Wanted;
 
-// Puts the recipients of one message into context.recipients, and notes the costliest rule.
+// Puts the recipients of one message into context.recipients, and notes the rules that are costly
+// or cannot read it.
 class ContentMatcher::Search final : private IndexSearch::Visitor {
  public:
   Search(const ContentMatcher& router, MatchContext& context, Wanted wanted,
@@ -34,12 +35,9 @@ class ContentMatcher::Search final : private IndexSearch::Visitor {
       });
     }
     if (context_.keys_only) return;
-    const std::uint64_t before = spent();
     search.find(rules, context_.fields, *this);
-    if (context_.recipients.empty() && context_.body_problem == BodyProblem::kNone)
-      context_.body_problem = context_.fields.body_problem();
-    if (const IndexEntry* last = search.stopped_at())
-      attribute(spent() - before - evaluation_work_, static_cast<const Recipient&>(*last));
+    if (!context_.unread_rules.empty()) [[unlikely]]
+      forget_outranked();
     if (context_.fields.budget().exceeded()) context_.recipients.clear();
   }
 
@@ -53,25 +51,63 @@ class ContentMatcher::Search final : private IndexSearch::Visitor {
   }
 
   bool evaluate(const Recipient& recipient) {
-    const std::uint64_t before = spent();
-    const bool matches = holds(*recipient.rule, context_.fields);
-    evaluation_work_ += spent() - before;
-    attribute(spent() - before, recipient);
-    return matches;
+    const auto [holds, problem] = apply_rule(*recipient.rule, context_.fields);
+    if (problem != ReadProblem::kNone) [[unlikely]]
+      note_unread(&recipient, problem);
+    return holds;
   }
 
-  void attribute(std::uint64_t work, const Recipient& recipient) {
-    if (work > context_.costliest.work)
-      context_.costliest = {work, &recipient, router_.name_.view(), router_.counters_.get()};
+  void visit_unread(const IndexEntry& entry, bool is_certain, ReadProblem problem) override {
+    const auto& recipient = static_cast<const Recipient&>(entry);
+    if (is_certain) return note_unread(&recipient, problem);
+    evaluate(recipient);
   }
 
-  std::uint64_t spent() const { return context_.fields.budget().spent(); }
+  void skip_unread(ReadProblem problem) override { note_unread(nullptr, problem); }
+
+  [[gnu::cold]] void note_unread(const Recipient* recipient, ReadProblem problem) {
+    constexpr std::size_t kNamedMax = 20;
+    std::vector<UnreadRule>& all = context_.unread_rules;
+    std::size_t named = 0;
+    bool has_unnamed = false;
+    for (auto at = all.rbegin(); at != all.rend() && is_own(*at); ++at) {
+      if (at->recipient == nullptr) {
+        has_unnamed = true;
+      } else if (recipient != nullptr && at->recipient->destination == recipient->destination) {
+        if (router_.prefers(*recipient, *at->recipient)) *at = {at->exchange, recipient, problem};
+        return;
+      } else {
+        ++named;
+      }
+    }
+    if (named == kNamedMax) recipient = nullptr;
+    if (recipient != nullptr || !has_unnamed)
+      all.push_back({router_.name_.view(), recipient, problem});
+  }
+
+  // A binding misses nothing if x-conflict would have chosen another one anyway.
+  [[gnu::cold]] void forget_outranked() {
+    if (context_.recipients.empty() || (wanted_ == Wanted::kAll && !router_.shares_)) return;
+    const Recipient& best = *std::ranges::max(context_.recipients, {}, &Recipient::priority);
+    std::erase_if(context_.unread_rules, [&](const UnreadRule& it) {
+      return is_own(it) && it.recipient != nullptr && router_.prefers(best, *it.recipient) &&
+             router_.outranks(best, *it.recipient);
+    });
+  }
+
+  bool is_own(const UnreadRule& rule) const {
+    return rule.exchange.data() == router_.name_.view().data();
+  }
+
+  void note_work(const IndexEntry& entry, std::uint64_t work) override {
+    context_.costly_steps.push_back({work, static_cast<const Recipient*>(&entry),
+                                     router_.name_.view(), router_.counters_.get()});
+  }
 
   const ContentMatcher& router_;
   MatchContext& context_;
   const Wanted wanted_;
   const std::optional<std::int64_t> left_out_;
-  std::uint64_t evaluation_work_ = 0;
 };
 
 std::unique_ptr<Matcher> ContentMatcher::clone() const {
@@ -163,7 +199,7 @@ void ContentMatcher::match(const RouteRequest& request, MatchContext& context) c
   if (shares_ && !context.recipients.empty()) take_turn(request.probe, &context.recipients);
   for (const Recipient* recipient : context.recipients) context.found.add(recipient->destination);
   if (!counters_ || request.probe) return;
-  if (context.fields.body_problem() == BodyProblem::kTooLarge) ++counters_->bodies_too_large;
+  if (context.fields.body_problem() == ReadProblem::kTooLarge) ++counters_->bodies_too_large;
   if (context.fields.budget().exceeded()) return;
   statistics_->count_message(!context.recipients.empty(), context.search.evaluations());
   for (const Recipient* recipient : context.recipients) {

@@ -44,6 +44,7 @@ class ContentMatcher final : public Matcher {
   static const ContentMatcher* find(const RouteSnapshot& routes, std::string_view exchange);
   // All clones share the statistics. Returns null if nothing is counted.
   const std::shared_ptr<RuleStatistics>& statistics() const { return statistics_; }
+  const RouterCounters* counters() const { return counters_.get(); }
   // Whether x-conflict keeps a message from `other`, if prefers() ranks `best` first.
   bool outranks(const Recipient& best, const Recipient& other) const;
   bool prefers(const Recipient& one, const Recipient& other) const;

@@ -111,6 +111,8 @@ class JsonBody::Reader {
     return {};
   }
 
+  static Value syntax_error() { return Value::of_problem(config::rule::ReadProblem::kMalformed); }
+
   bool scan() {
     needs_rescan_ = false;
     return passes(parser_.iterate(padded_.data(), size_, padded_.size())
@@ -133,11 +135,11 @@ class JsonBody::Reader {
 
   // This is not inlined, so that the lookup of a cached value stays cheap.
   [[gnu::noinline]] Value walk(const Field& field) {
-    if (!restart()) return {};
+    if (!restart()) return syntax_error();
     const std::uint32_t* first = document_.token();
     const Value value = follow(field);
     work_ += static_cast<std::uint64_t>(document_.token() - first) * kTokenWork;
-    return value;
+    return needs_rescan_ ? syntax_error() : value;
   }
 
   Value follow(const Field& field) {
@@ -178,7 +180,7 @@ class JsonBody::Reader {
   bool collect(json::value at, std::span<const Field::Step> path, const Collection& into) {
     into.values->enter(into.field, path.size());
     const auto add = [&](const Value& value) {
-      into.values->add(into.field, path.size(), value);
+      into.values->add(into.field, path.size(), needs_rescan_ ? syntax_error() : value);
       return into.budget.spend(config::rule::kElementWork + std::exchange(work_, 0)) &&
              !needs_rescan_;
     };
@@ -283,7 +285,7 @@ class JsonBody::Reader {
     if (bool truth = false; at.get(truth) == simdjson::SUCCESS) return Value::of_boolean(truth);
     if (word == "null") return Value::of_null();
     has_error_ = true;
-    return {};
+    return syntax_error();
   }
 
   // simdjson overwrites its decoded strings after a rewind, so they are copied. Decoding never

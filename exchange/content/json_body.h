@@ -27,7 +27,7 @@ class JsonBody {
   // that long.
   config::rule::Value find(const config::rule::Field& field, config::rule::WorkBudget& budget);
   // Appends the values of a field with [*]; see FieldSource::get_each(). A syntax error ends the
-  // values with a NULL.
+  // values with Value::of_problem(), which find() also returns for one.
   void find_each(const config::rule::Field& field, config::rule::WorkBudget& budget,
                  config::rule::ElementStorage* values);
   // See FieldSource::list_members(). Returns false after a syntax error.

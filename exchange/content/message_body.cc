@@ -23,29 +23,32 @@ bool is_empty_or_scalar(std::string_view json) {
 
 config::rule::Value MessageBody::bytes(Budget& budget) {
   if (!std::exchange(is_chosen_, true)) problem_ = choose_bytes(budget);
-  if (problem_ == BodyProblem::kTooLarge || problem_ == BodyProblem::kCorrupt) return {};
+  if (problem_ == ReadProblem::kTooLarge || problem_ == ReadProblem::kCorrupt)
+    return config::rule::Value::of_problem(problem_);
   return config::rule::Value::of_text(bytes_);
 }
 
 config::rule::Value MessageBody::text(Budget& budget) {
   const config::rule::Value all = bytes(budget);
-  if (!all.exists()) return {};
+  if (!all.exists()) return all;
   if (!is_utf8_) {
     if (!budget.spend(bytes_.size() / 2)) return {};
     is_utf8_ = protocol::valid_utf8(bytes_);
   }
   if (*is_utf8_) return all;
-  problem_ = BodyProblem::kNotText;
-  return {};
+  return config::rule::Value::of_problem(refine(ReadProblem::kNotText));
 }
 
 JsonBody* MessageBody::json(Budget& budget) {
-  if (has_used_json_) return &json_;
+  if (has_used_json_) return is_json_ ? &json_ : nullptr;
   if (!bytes(budget).exists()) return nullptr;
-  if (!is_json_open_) open_json(budget);
+  if (!is_json_open_) {
+    open_json(budget);
+    is_json_ = !json_.has_error();
+  }
   // The rule of another consumer has a new budget, and must try again.
   has_used_json_ = is_json_open_ = !budget.exceeded();
-  return has_used_json_ ? &json_ : nullptr;
+  return has_used_json_ && is_json_ ? &json_ : nullptr;
 }
 
 // Many producers declare a wrong type or none, so JSON in UTF-8 is tried first.
@@ -62,15 +65,18 @@ void MessageBody::open_json(Budget& budget) {
   if (converted_.capacity() > kKeptBytesMax) std::string().swap(converted_);
 }
 
-BodyProblem MessageBody::find_problem() {
-  if (problem_ == BodyProblem::kTooLarge || problem_ == BodyProblem::kCorrupt) return problem_;
+ReadProblem MessageBody::find_problem() {
+  if (problem_ == ReadProblem::kTooLarge || problem_ == ReadProblem::kCorrupt) return problem_;
   const bool is_malformed = has_used_json_ && json_.has_error() && !has_no_fields_;
-  if (!is_malformed && problem_ == BodyProblem::kNone) return problem_;
+  return is_malformed ? refine(ReadProblem::kMalformed) : ReadProblem::kNone;
+}
+
+ReadProblem MessageBody::refine(ReadProblem problem) {
   if (format().compression == BodyFormat::Compression::kUnsupported)
-    return BodyProblem::kUnknownCompression;
+    return ReadProblem::kUnknownCompression;
   if (format().compression == BodyFormat::Compression::kDeflate && !decompresses_)
-    return BodyProblem::kCompressed;
-  return is_malformed ? BodyProblem::kMalformed : problem_;
+    return ReadProblem::kCompressed;
+  return problem;
 }
 
 const BodyFormat& MessageBody::format() {
@@ -82,7 +88,7 @@ const BodyFormat& MessageBody::format() {
                                           request_->headers));
 }
 
-BodyProblem MessageBody::choose_bytes(Budget& budget) {
+ReadProblem MessageBody::choose_bytes(Budget& budget) {
   using Result = CompressedBody::Result;
   bytes_ = protocol::amqp10::unwrapped_body(request_->properties, request_->body);
   if (decompresses_ && format().compression == BodyFormat::Compression::kDeflate) {
@@ -94,14 +100,14 @@ BodyProblem MessageBody::choose_bytes(Budget& budget) {
                         result == Result::kInvalid && bytes_.size() <= bytes_max_ &&
                             protocol::valid_utf8(bytes_)};
     }
-    if (decompression_->result == Result::kTooLarge) return BodyProblem::kTooLarge;
+    if (decompression_->result == Result::kTooLarge) return ReadProblem::kTooLarge;
     if (decompression_->result == Result::kComplete) {
       bytes_ = compressed_.text();
     } else if (!decompression_->is_plain_text) {
-      return BodyProblem::kCorrupt;
+      return ReadProblem::kCorrupt;
     }
   }
-  return bytes_.size() > bytes_max_ ? BodyProblem::kTooLarge : BodyProblem::kNone;
+  return bytes_.size() > bytes_max_ ? ReadProblem::kTooLarge : ReadProblem::kNone;
 }
 
 }  // namespace leveret::exchange

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "config/rule/read_problem.h"
 #include "exchange/content/body_format.h"
-#include "exchange/content/body_problem.h"
 #include "exchange/content/charset_decoder.h"
 #include "exchange/content/compressed_body.h"
 #include "exchange/content/json_body.h"
@@ -32,20 +32,20 @@ class MessageBody {
     request_ = &request;
     bytes_max_ = bytes_max;
     is_chosen_ = has_used_json_ = false;
-    problem_ = BodyProblem::kNone;
+    problem_ = ReadProblem::kNone;
     if (decompresses == decompresses_) return true;
     decompresses_ = decompresses;
     forget_forms();
     return false;
   }
 
-  // These return NULL or null if the body cannot be read in that form.
+  // These return Value::of_problem() or null if the body cannot be read in that form.
   config::rule::Value bytes(Budget& budget);
   config::rule::Value text(Budget& budget);
   JsonBody* json(Budget& budget);
 
-  // What has kept a rule from reading the body since show().
-  BodyProblem problem() { return is_chosen_ ? find_problem() : BodyProblem::kNone; }
+  // What has kept a rule from reading the bytes or the fields of the body since show().
+  ReadProblem problem() { return is_chosen_ ? find_problem() : ReadProblem::kNone; }
 
  private:
   struct Decompression {
@@ -60,9 +60,11 @@ class MessageBody {
   }
   const BodyFormat& format();
   // Sets bytes_, or returns why it cannot.
-  BodyProblem choose_bytes(Budget& budget);
+  ReadProblem choose_bytes(Budget& budget);
   void open_json(Budget& budget);
-  BodyProblem find_problem();
+  ReadProblem find_problem();
+  // Names the compression instead, if the body has one that was not undone.
+  ReadProblem refine(ReadProblem problem);
 
   // Since show().
   const RouteRequest* request_ = nullptr;
@@ -70,12 +72,13 @@ class MessageBody {
   bool decompresses_ = false;
   bool is_chosen_ = false;
   bool has_used_json_ = false;
-  BodyProblem problem_ = BodyProblem::kNone;
+  ReadProblem problem_ = ReadProblem::kNone;
   std::string_view bytes_;
 
   std::optional<BodyFormat> format_;
   std::optional<bool> is_utf8_;
   bool is_json_open_ = false;
+  bool is_json_ = false;
   bool has_no_fields_ = false;  // It is empty, or a single value.
   JsonBody json_;
   CompressedBody compressed_;

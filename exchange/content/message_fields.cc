@@ -75,7 +75,7 @@ Value MessageFields::get(const Field& field) {
       return body_.bytes(budget());
     case Field::Kind::kJson: {
       JsonBody* body = body_.json(budget());
-      return body == nullptr ? Value{} : body->find(field, budget());
+      return body == nullptr ? Value::of_problem(body_.problem()) : body->find(field, budget());
     }
     case Field::Kind::kApplicationProperty:
     case Field::Kind::kAmqpField:
@@ -93,9 +93,11 @@ config::rule::Elements MessageFields::get_each(const Field& field) {
     });
   }
   // Whether the body is readable depends on the exchange, so that is not cached.
-  static const config::rule::ElementStorage kOneNull{{Value()}, {}};
   JsonBody* body = body_.json(budget());
-  if (body == nullptr) return {&kOneNull, 0, 1};
+  if (body == nullptr) {
+    one_null_.values.assign(1, Value::of_problem(body_.problem()));
+    return {&one_null_, 0, 1};
+  }
   return elements_.get(field, [&](config::rule::ElementStorage* values) {
     body->find_each(field, budget(), values);
   });
@@ -108,7 +110,9 @@ bool MessageFields::list_members(const Field& field, std::size_t steps,
     return true;
   }
   JsonBody* body = body_.json(budget());
-  return body == nullptr || body->list_members(field, steps, budget(), visitor);
+  if (body != nullptr) return body->list_members(field, steps, budget(), visitor);
+  if (body_.problem() != ReadProblem::kNone) visitor.note_unread(body_.problem());
+  return true;
 }
 
 const protocol::BasicProperties& MessageFields::properties() {

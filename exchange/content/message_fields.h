@@ -43,8 +43,8 @@ class MessageFields final : public config::rule::FieldSource {
   bool list_members(const config::rule::Field& field, std::size_t steps,
                     config::rule::MemberVisitor& visitor) override;
   protocol::FieldTable headers() const { return request_->headers; }
-  // What has kept a rule from reading the body since the last show().
-  BodyProblem body_problem() { return body_.problem(); }
+  // See MessageBody::problem().
+  ReadProblem body_problem() { return body_.problem(); }
 
  private:
   const protocol::BasicProperties& properties();
@@ -56,6 +56,7 @@ class MessageFields final : public config::rule::FieldSource {
   bool amqp10_opened_ = false;
   MessageBody body_;
   ElementCache elements_;
+  config::rule::ElementStorage one_null_;
 };
 
 }  // namespace leveret::exchange

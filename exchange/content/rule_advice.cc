@@ -8,6 +8,7 @@
 #include "config/model/router_binding.h"
 #include "config/rule/parser.h"
 #include "config/rule/warnings.h"
+#include "exchange/content/binding_rules.h"
 #include "exchange/content/field_advice.h"
 #include "exchange/content/message_fields.h"
 #include "exchange/types/delayed.h"
@@ -123,11 +124,11 @@ std::vector<RuleAdvice> advise_on_rules(const ExchangeSpec& router,
         advice.push_back(describe_mismatch(mismatch));
       }
       find_dotted_headers(rules.back(), message, &advice);
-      if (advice.empty() && !holds(rules.back(), message)) {
-        if (const BodyProblem problem = message.body_problem(); problem != BodyProblem::kNone)
-          advice.emplace_back(describe_body_problem(problem));
-        fields.advise(rules.back(), &advice);
-      }
+      const auto [holds, problem] = apply_rule(rules.back(), message);
+      if (advice.empty() && !holds) fields.advise(rules.back(), &advice);
+      if (problem != ReadProblem::kNone &&
+          (type == ExchangeType::kRouter || BindingRules::meets_rule(type, binding, request)))
+        advice.emplace(advice.begin(), describe_read_problem(problem));
     }
     for (auto one = advice.begin(); one != advice.end(); ++one) {
       if (std::find(advice.begin(), one, *one) == one) all.push_back({&binding, *one});

@@ -36,7 +36,11 @@ std::optional<GroupKey> MessageInspector::key_of(const Entry& entry) {
 
 bool MessageInspector::matches(const Selector& selector, const Entry& entry) {
   config::rule::FieldSource& fields = fields_of(entry, entry.delivery_count);
-  const bool holds = config::rule::holds(*selector.rule, fields);
+  const auto [holds, problem] = config::rule::apply_rule(*selector.rule, fields);
+  if (problem != config::rule::ReadProblem::kNone) [[unlikely]] {
+    ++unread_;
+    read_problem_ = problem;
+  }
   spend(fields.budget().spent());
   if (!fields.budget().exceeded()) return holds;
   ++too_costly_;

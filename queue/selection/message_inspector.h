@@ -30,6 +30,9 @@ class MessageInspector {
   bool matches(const Selector& selector, const Entry& entry);
   // How often a rule has exceeded the work limit.
   std::uint64_t too_costly() const { return too_costly_; }
+  // How often a rule could not read a message, and the last cause.
+  std::uint64_t unread() const { return unread_; }
+  config::rule::ReadProblem read_problem() const { return read_problem_; }
   void spend(std::uint64_t units) const {
     if (reader_ != nullptr) reader_->spend(units);
   }
@@ -46,6 +49,8 @@ class MessageInspector {
   config::rule::FieldSource* fields_ = nullptr;  // Of the message `fields_seq_`, or null.
   MessageSeq fields_seq_;
   std::uint32_t fields_delivery_count_ = 0;
+  config::rule::ReadProblem read_problem_ = {};
+  std::uint64_t unread_ = 0;
   std::uint64_t too_costly_ = 0;
 };
 

@@ -1,5 +1,6 @@
 #include "queue/selection/scan_set.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -127,6 +128,13 @@ bool ScanSet::visit(const config::rule::IndexEntry& entry, bool is_certain) {
   Group* group = static_cast<const scan_sets::GroupEntry&>(entry).group;
   if (group->sharing.is_on) candidates_.push_back({group, is_certain});
   return is_certain;
+}
+
+// The evaluation of the rule will count the problem.
+void ScanSet::visit_unread(const config::rule::IndexEntry& entry, bool /*is_certain*/,
+                           config::rule::ReadProblem /*problem*/) {
+  const Group* group = static_cast<const scan_sets::GroupEntry&>(entry).group;
+  if (std::ranges::count(candidates_, group, &Candidate::group) == 0) visit(entry, false);
 }
 
 void ScanSet::note(Group& group, MessagePlace place) {

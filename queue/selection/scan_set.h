@@ -68,6 +68,8 @@ class ScanSet final : private config::rule::IndexSearch::Visitor {
 
   bool may_share() const { return rules_ >= kSharingRulesMin && !consumers_.has_single_active(); }
   bool visit(const config::rule::IndexEntry& entry, bool is_certain) override;
+  void visit_unread(const config::rule::IndexEntry& entry, bool is_certain,
+                    config::rule::ReadProblem problem) override;
   void refresh_listed(std::uint64_t last_seq);
   void set_sharing(Group& group, bool shares);
 

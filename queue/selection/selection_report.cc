@@ -30,6 +30,8 @@ std::optional<BlockedGroup> Selection::most_blocked_group() {
 SelectionCounts Selection::counts() const {
   SelectionCounts counts{waits_.size(), groups_.size(), count_unmatched(), inspector_.too_costly(),
                          ungrouped_};
+  counts.unread = inspector_.unread();
+  counts.read_problem = inspector_.read_problem();
   counts.is_paced = pace_.is_waiting();
   if (fair_) {
     counts.groups = fair_->turns().size();

@@ -28,6 +28,11 @@ class IntervalTree {
   bool empty() const { return !root_; }
   // One of the items. REQUIRES: the tree is not empty.
   const Item& any() const { return root_->item; }
+  // Calls visit(item) until it returns true. Returns whether it has.
+  template <typename Visit>
+  bool any_of(const Visit& visit) const {
+    return any_of(root_.get(), visit);
+  }
   Ranks ranks() const { return root_ ? root_->all : Ranks(); }
 
   bool contains(Point low, Point high) const {
@@ -152,6 +157,12 @@ class IntervalTree {
     visit(*node);
     visit_top(node->left.get(), depth - 1, visit);
     visit_top(node->right.get(), depth - 1, visit);
+  }
+
+  template <typename Visit>
+  static bool any_of(const Node* node, const Visit& visit) {
+    return node != nullptr && (visit(node->item) || any_of(node->left.get(), visit) ||
+                               any_of(node->right.get(), visit));
   }
 
   static Ref<Node> join(Ref<Node> before, Ref<Node> behind) {

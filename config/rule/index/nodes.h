@@ -64,6 +64,13 @@ struct IndexBranch : RefCounted {
     if (branch->release()) delete branch;
   }
 
+  // Calls visit(node) for the end of each edge, until it returns true. Returns whether it has.
+  template <typename Visit>
+  bool any_edge(const Visit& visit) const {
+    return (presence && visit(presence)) || numbers.any_of(visit) || texts.any_of(visit) ||
+           reversed_texts.any_of(visit) || words.any_of(visit) || equal.any_of(visit);
+  }
+
   std::uint32_t edge_count = 0;
   std::uint32_t word_count = 0;
   std::size_t text_bytes_max = 0;  // No constant or bound is longer.
@@ -93,6 +100,13 @@ struct FieldTree : RefCounted {
     branches.for_each([&](const SharedString&, const Ref<IndexBranch>& one) { visit(*one); });
     members.for_each(
         [&](const SharedString&, const Ref<FieldTree>& one) { one->for_each_branch(visit); });
+  }
+
+  // The same, until visit() returns true. Returns whether it has.
+  template <typename Visit>
+  bool any_branch(const Visit& visit) const {
+    return branches.any_of([&](const Ref<IndexBranch>& one) { return visit(*one); }) ||
+           members.any_of([&](const Ref<FieldTree>& one) { return one->any_branch(visit); });
   }
 
   std::uint32_t member_count = 0;

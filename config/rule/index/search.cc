@@ -9,6 +9,35 @@
 
 namespace leveret::config::rule {
 
+namespace {
+
+const IndexEntry* entry_below(const IndexNode& node);
+
+const IndexEntry* entry_below(const PathEnd& end) {
+  return end.entry.get();
+}
+
+const IndexEntry* entry_below(const IndexBranch& branch) {
+  const IndexEntry* found = nullptr;
+  branch.any_edge(
+      [&](const Ref<IndexNode>& next) { return (found = entry_below(*next)) != nullptr; });
+  return found;
+}
+
+const IndexEntry* entry_below(const FieldTree& tree) {
+  const IndexEntry* found = nullptr;
+  tree.any_branch([&](const IndexBranch& one) { return (found = entry_below(one)) != nullptr; });
+  return found;
+}
+
+const IndexEntry* entry_below(const IndexNode& node) {
+  if (node.end.entry) return entry_below(node.end);
+  if (!node.more_ends.empty()) return entry_below(node.more_ends.any());
+  return node.branch ? entry_below(*node.branch) : entry_below(*node.more_branches);
+}
+
+}  // namespace
+
 // One pass through one index, depth first. It reaches each node at most once.
 class IndexSearch::Walk {
  public:
@@ -61,6 +90,9 @@ class IndexSearch::Walk {
       --missing_;
       return &walk_.search_.members_.emplace_back(member->get(), Value()).second;
     }
+    void note_unread(ReadProblem problem) override {
+      tree_.any_branch([&](const IndexBranch& one) { return !walk_.put_aside(one, problem); });
+    }
 
    private:
     Walk& walk_;
@@ -71,10 +103,14 @@ class IndexSearch::Walk {
   void visit_end(const PathEnd& end) {
     const IndexEntry& entry = *end.entry;
     if (budget_.spend(kEntryWork) && (!end.has_other_paths || search_.seen_.insert(&entry))) {
-      if (!end.decides) ++search_.evaluations_;
+      const std::uint64_t before = unassigned_work();
       if (visitor_.visit(entry, end.decides)) search_.best_ = entry.ranks();
+      if (end.decides) return;
+      ++search_.evaluations_;
+      assign_work(before, end);
+    } else if (budget_.exceeded()) {
+      visitor_.note_work(entry, kEntryWork);
     }
-    if (budget_.exceeded()) search_.stopped_at_ = &entry;
   }
 
   // `value` is that of the tree's own field, or null if that has not been read.
@@ -84,7 +120,7 @@ class IndexSearch::Walk {
       const bool is_own = !branch->subject.function && branch->subject.field->path.size() < depth;
       visit_branch(*branch, is_own ? value : nullptr);
     });
-    if (tree.member_count == 0 || visit_present_members(tree, depth)) return;
+    if (tree.member_count == 0 || budget_.exceeded() || visit_present_members(tree, depth)) return;
     tree.members.for_each([&](const SharedString&, const Ref<FieldTree>& member) {
       visit_tree(*member, depth + 1, nullptr);
     });
@@ -98,8 +134,9 @@ class IndexSearch::Walk {
     auto& members = search_.members_;
     const std::size_t first = members.size();
     MemberFinder finder(*this, tree);
+    const std::uint64_t before = unassigned_work();
     const bool is_listed = message_->list_members(*tree.example, depth - 1, finder);
-    if (budget_.exceeded()) note_stop(tree);
+    assign_work(before, tree);
     for (std::size_t i = first; is_listed && i < members.size(); ++i) {
       const auto [member, value] = members[i];
       visit_tree(*member, depth + 1, &value);
@@ -109,6 +146,8 @@ class IndexSearch::Walk {
   }
 
   void visit_branch(const IndexBranch& branch, const Value* known) {
+    if (budget_.exceeded()) return;
+    const std::uint64_t before = unassigned_work();
     const Subject& subject = branch.subject;
     if (budget_.spend(kLookUpWork)) {
       ++search_.evaluations_;
@@ -121,11 +160,12 @@ class IndexSearch::Walk {
         follow(branch, known != nullptr ? *known : message_->get(*subject.field));
       }
     }
-    if (budget_.exceeded()) note_stop(branch);
+    assign_work(before, branch);
   }
 
   void follow(const IndexBranch& branch, const Value& value) {
-    if ((value.kind == Value::Kind::kNull) != branch.subject.expects_null) return;
+    if ((value.kind == Value::Kind::kNull) != branch.subject.expects_null)
+      return leave(branch, value);
     if (branch.presence) visit_node(*branch.presence);
     if (const IndexNode* next = find_equal(branch, value)) visit_node(*next);
     if (value.is_number()) return follow_number(branch, value.real, nullptr);
@@ -222,7 +262,8 @@ class IndexSearch::Walk {
   }
 
   void add_element(const IndexBranch& branch, const Value& value, Points* points) {
-    if ((value.kind == Value::Kind::kNull) != branch.subject.expects_null) return;
+    if ((value.kind == Value::Kind::kNull) != branch.subject.expects_null)
+      return leave(branch, value);
     const IndexNode* presence = branch.presence.get();
     for (const IndexNode* next : {presence, find_equal(branch, value)}) {
       if (next != nullptr && search_.seen_.insert(next)) visit_node(*next);
@@ -251,27 +292,34 @@ class IndexSearch::Walk {
     }
   }
 
-  // These functions set stopped_at_ to an entry below their argument, unless it is set.
-  [[gnu::cold]] void note_stop(const IndexNode& node) {
-    if (search_.stopped_at_ != nullptr) return;
-    search_.stopped_at_ = (node.more_ends.empty() ? node.end : node.more_ends.any()).entry.get();
-    if (node.branch) note_stop(*node.branch);
-    if (node.more_branches) note_stop(*node.more_branches);
+  // The value meets no condition of the branch.
+  void leave(const IndexBranch& branch, const Value& value) {
+    if (value.is_unread()) [[unlikely]]
+      put_aside(branch, value.problem());
   }
-  [[gnu::cold]] void note_stop(const FieldTree& tree) {
-    if (search_.stopped_at_ != nullptr) return;
-    tree.for_each_branch([this](const IndexBranch& branch) { note_stop(branch); });
+
+  // Keeps the branch for the UnreadWalk. Returns false if that has enough to do.
+  [[gnu::cold]] bool put_aside(const IndexBranch& branch, ReadProblem problem) {
+    constexpr std::size_t kBranchesMax = 64;
+    if (search_.unread_.size() == kBranchesMax) {
+      visitor_.skip_unread(problem);
+      return false;
+    }
+    if (search_.seen_.insert(&branch)) search_.unread_.emplace_back(&branch, problem);
+    return true;
   }
-  [[gnu::cold]] void note_stop(const IndexBranch& branch) {
-    if (search_.stopped_at_ != nullptr) return;
-    if (branch.presence) return note_stop(*branch.presence);
-    if (!branch.numbers.empty()) return note_stop(*branch.numbers.any());
-    if (!branch.texts.empty()) return note_stop(*branch.texts.any());
-    if (!branch.reversed_texts.empty()) return note_stop(*branch.reversed_texts.any());
-    branch.words.for_each(
-        [this](const SharedString&, const Ref<IndexNode>& next) { note_stop(*next); });
-    branch.equal.for_each(
-        [this](const NodesByConstant::Key&, const Ref<IndexNode>& next) { note_stop(*next); });
+
+  std::uint64_t unassigned_work() const { return budget_.spent() - assigned_work_; }
+
+  // Ends a step that began at the unassigned_work() `before`. The steps within it have taken their
+  // own shares, so that many cheap rules do not make the condition above them look costly.
+  template <typename Part>
+  void assign_work(std::uint64_t before, const Part& part) {
+    constexpr std::uint64_t kNotedWorkMin = 4096;
+    const std::uint64_t work = unassigned_work() - before;
+    assigned_work_ += work;
+    if (work >= kNotedWorkMin || budget_.exceeded()) [[unlikely]]
+      visitor_.note_work(*entry_below(part), work);
   }
 
   IndexSearch& search_;
@@ -279,10 +327,73 @@ class IndexSearch::Walk {
   WorkBudget& budget_;
   Visitor& visitor_;
   std::size_t open_arrays_ = 0;  // The calls of follow_each() that are running.
+  std::uint64_t assigned_work_ = 0;
+};
+
+// Follows the edges of the branches that were put aside, as if their conditions were met. It has a
+// small budget of its own, so its cost does not grow with the number of rules.
+class IndexSearch::UnreadWalk final : private Visitor {
+ public:
+  UnreadWalk(IndexSearch& search, FieldSource& message, Visitor& visitor)
+      : search_(search), message_(message), visitor_(visitor) {}
+
+  [[gnu::cold, gnu::noinline]] void run() {
+    while (!search_.unread_.empty() && !message_.budget().exceeded()) {
+      const IndexBranch& branch = *search_.unread_.back().first;
+      problem_ = search_.unread_.back().second;
+      search_.unread_.pop_back();
+      const std::uint64_t before = message_.budget().spent();
+      if (!follow_all(branch)) visitor_.skip_unread(problem_);
+      if (message_.budget().exceeded())
+        visitor_.note_work(*entry_below(branch), message_.budget().spent() - before);
+    }
+    search_.unread_.clear();
+  }
+
+ private:
+  static constexpr std::uint64_t kWorkMax = 8192;
+  static constexpr std::uint64_t kEntryWork = 64;
+  static constexpr int kEdgesMax = 32;  // One long list must not hide the other branches.
+
+  // Returns false if it has left something out.
+  bool follow_all(const IndexBranch& branch) {
+    Walk walk(search_, &message_, budget_, *this);
+    int edges = 0;
+    return !branch.any_edge([&](const Ref<IndexNode>& next) {
+      if (++edges > kEdgesMax) return true;
+      // A rule that asks whether a conversion IS NOT NULL has got its answer.
+      if (next != branch.presence || is_body_problem(problem_)) walk.visit_node(*next);
+      return !charge(0);
+    });
+  }
+
+  // Also counts a share of what the message has paid meanwhile, so that a series of costly rules
+  // ends this walk long before the message would be refused.
+  bool charge(std::uint64_t work) {
+    constexpr std::uint64_t kShare = 128;
+    const std::uint64_t spent = message_.budget().spent();
+    return budget_.spend(work + (spent - std::exchange(message_work_, spent)) / kShare);
+  }
+
+  bool visit(const IndexEntry& entry, bool is_certain) override {
+    visitor_.visit_unread(entry, is_certain, problem_);
+    charge(kEntryWork);
+    return false;
+  }
+  void skip_unread(ReadProblem problem) override { visitor_.skip_unread(problem); }
+
+  IndexSearch& search_;
+  FieldSource& message_;
+  Visitor& visitor_;
+  WorkBudget budget_{kWorkMax};
+  std::uint64_t message_work_ = message_.budget().spent();
+  ReadProblem problem_ = ReadProblem::kNone;
 };
 
 void IndexSearch::find(const RuleIndex& index, FieldSource& message, Visitor& visitor) {
   if (index.root()) Walk(*this, &message, message.budget(), visitor).visit_node(*index.root());
+  if (!unread_.empty()) [[unlikely]]
+    UnreadWalk(*this, message, visitor).run();
 }
 
 void IndexSearch::find_unconditional(const RuleIndex& index, Visitor& visitor) {

@@ -14,6 +14,7 @@
 namespace leveret::config::rule {
 
 struct FieldTree;
+struct IndexBranch;
 
 // Searches indexes for one message at a time. It keeps its working memory, so that it allocates
 // nothing after the first messages. The class is not thread-safe.
@@ -24,6 +25,13 @@ class IndexSearch {
     // Gets each entry that may match, once, and returns whether it does. With `is_certain`, the
     // index has proved that. Unless all entries are wanted, each one outranks the matches so far.
     virtual bool visit(const IndexEntry& entry, bool is_certain) = 0;
+    // Gets entries whose path the message might have met, had it been readable. With `is_certain`,
+    // the same is true of the rule. These calls come last, and may repeat an entry.
+    virtual void visit_unread(const IndexEntry& /*entry*/, bool /*is_certain*/, ReadProblem) {}
+    // A message pays for a limited number of such entries, and there may be more.
+    virtual void skip_unread(ReadProblem) {}
+    // Gets each step that has cost much or has exceeded the budget, with an entry that needs it.
+    virtual void note_work(const IndexEntry& /*entry*/, std::uint64_t /*work*/) {}
 
    protected:
     ~Visitor() = default;
@@ -34,7 +42,6 @@ class IndexSearch {
     wanted_ = wanted;
     best_ = {};
     evaluations_ = 0;
-    stopped_at_ = nullptr;
     seen_.clear();
   }
   // Charges the message's budget, and stops when that is exceeded.
@@ -45,11 +52,10 @@ class IndexSearch {
 
   // The subjects that were looked up since begin(), plus the visits that were not certain.
   std::uint64_t evaluations() const { return evaluations_; }
-  // If find() has exceeded the budget, this is an entry on whose rule it was working.
-  const IndexEntry* stopped_at() const { return stopped_at_; }
 
  private:
   class Walk;
+  class UnreadWalk;
   struct HashOfAddress {
     std::uint64_t operator()(const void* at) const {
       return fold_multiply(reinterpret_cast<std::uintptr_t>(at), 0x9E3779B97F4A7C15u);
@@ -67,7 +73,8 @@ class IndexSearch {
   Wanted wanted_ = Wanted::kAll;
   Ranks best_;
   std::uint64_t evaluations_ = 0;
-  const IndexEntry* stopped_at_ = nullptr;
+  // The branches whose subject could not be read, until the end of find().
+  std::vector<std::pair<const IndexBranch*, ReadProblem>> unread_;
   EpochSet<const void*, HashOfAddress> seen_;
   // A stack of the members that both the message and the index have.
   std::vector<std::pair<const FieldTree*, Value>> members_;

@@ -157,8 +157,15 @@ class PersistentMap {
     if (root_ != nullptr) for_each(root_, visit);
   }
 
-  // The same for entries that another copy may not have, or may have otherwise: for all of those,
-  // and for some more. Takes as long as what was changed between the two, however large they are.
+  // As for_each(), but stops when visit(value) returns true. Returns whether it has.
+  template <typename Visit>
+  bool any_of(const Visit& visit) const {
+    return root_ != nullptr && any_of(root_, visit);
+  }
+
+  // As for_each(), for entries that another copy may not have, or may have otherwise: for all of
+  // those, and for some more. Takes as long as what was changed between the two, however large they
+  // are.
   template <typename Visit>
   void for_each_unshared(const PersistentMap& other, Visit&& visit) const {
     if (root_ != nullptr) for_each_unshared(root_, other.root_, visit);
@@ -334,6 +341,17 @@ class PersistentMap {
     const std::size_t entry_count = node->entry_count();
     for (std::size_t i = 0; i < entry_count; ++i) visit(entries[i].key, entries[i].value);
     for (std::size_t i = 0; i < child_count; ++i) for_each(children[i], visit);
+  }
+
+  template <typename Visit>
+  static bool any_of(const Node* node, const Visit& visit) {
+    for (std::size_t i = 0; i < node->entry_count(); ++i) {
+      if (visit(node->entries()[i].value)) return true;
+    }
+    for (std::size_t i = 0; i < node->child_count(); ++i) {
+      if (any_of(node->children()[i], visit)) return true;
+    }
+    return false;
   }
 
   // `other`: the node in the same place, or null.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/core/control/control.h"
+#include "server/core/control/routes/routing_problems.h"
 #include "server/core/queues/discards/loss_register.h"
 #include "server/core/queues/publish/loop_routes.h"
 
@@ -41,6 +42,7 @@ void send_exchange_flows(Loop& from) {
       if (vhost == nullptr) continue;
       for (const auto& [name, flow] : flows) {
         record_exchange_discards(home, *vhost, name, flow.discards.unreported);
+        record_rule_misses(*vhost, name, flow.rule_misses, home.now());
         if (name.empty()) add_exchange_flow(flow, &vhost->default_exchange_flow);
         if (ExchangeRecord* record = vhost->find_exchange(name))
           add_exchange_flow(flow, &record->flow);
@@ -79,8 +81,10 @@ void record_last_exchange_discards(Loops& loops) {
     for (const auto& [vhost_name, flows] : routes_of(loops.at(i)).take_flows()) {
       Vhost* vhost = loops.control().part<Control>().vhosts.find(vhost_name);
       if (vhost == nullptr) continue;
-      for (const auto& [name, flow] : flows)
+      for (const auto& [name, flow] : flows) {
         record_exchange_discards(loops.control(), *vhost, name, flow.discards.unreported);
+        record_rule_misses(*vhost, name, flow.rule_misses, loops.control().clock().now_ms());
+      }
     }
   }
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "server/core/control/loading/rows.h"
+#include "server/core/control/routes/routing_problems.h"
 #include "server/core/queues/publish/stored_keys.h"
 
 namespace leveret::server {
@@ -67,7 +68,8 @@ std::vector<ListedExchange> list_exchanges(const Control& control, const Selecti
   };
   const auto add = [&](const Vhost& vhost, const std::string&, const ExchangeRecord& record) {
     all.push_back({to_definition(vhost, record), record.policy, record.spec, record.counts,
-                   vhost.routes.source_count(record.spec.name), record.flow});
+                   vhost.routes.source_count(record.spec.name), record.flow,
+                   routing_problems(vhost, record)});
   };
   walk_objects(control, which, &Vhost::exchanges, cursor, add_default, add);
   return all;

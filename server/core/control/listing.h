@@ -16,6 +16,8 @@
 
 namespace leveret::server {
 
+struct RoutingProblems;
+
 // What is not given stands for all.
 struct Selection {
   std::optional<std::string> vhost = {};
@@ -42,8 +44,9 @@ struct ListedExchange {
   config::EffectivePolicy policy = {};
   exchange::ExchangeSpec spec = {};
   Counts counts = {};
-  std::size_t bindings = 0;                       // from it
-  std::shared_ptr<const ExchangeFlow> flow = {};  // may be null
+  std::size_t bindings = 0;                              // from it
+  std::shared_ptr<const ExchangeFlow> flow = {};         // may be null
+  std::shared_ptr<const RoutingProblems> problems = {};  // may be null
 };
 
 struct ListedQueue {

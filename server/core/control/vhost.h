@@ -37,6 +37,7 @@ struct ExchangeRecord {
   std::string leaving_with;
   Counts counts;                             // as far as the loops have told
   std::shared_ptr<const ExchangeFlow> flow;  // likewise; null until there is something to count
+  RuleMisses rule_misses;
 };
 
 struct QueueRecord {

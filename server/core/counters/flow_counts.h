@@ -9,6 +9,7 @@
 #include "protocol/base/clock.h"
 #include "server/core/counters/counts.h"
 #include "server/core/counters/discard_tally.h"
+#include "server/core/counters/rule_misses.h"
 
 // Where messages go between their publish and their delivery, and where they get lost. Most
 // exchanges and queues never need these counts, so they are kept apart from `Count`.
@@ -85,6 +86,7 @@ struct ExchangeFlow {
   Counts counts;                          // FlowCounts, without kPublished and kRouted
   std::vector<UnroutableKey> unroutable;  // newest first; at most kKeysKept
   DiscardTally discards = {};             // operator+=() adds only the totals
+  RuleMisses rule_misses = {};            // operator+=() leaves these out
 };
 
 }  // namespace leveret::server

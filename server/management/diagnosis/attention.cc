@@ -13,8 +13,10 @@
 #include <utility>
 
 #include "config/model/federation_settings.h"
+#include "server/core/control/routes/routing_problems.h"
 #include "server/core/queues/inspection/exchange_tallies.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
+#include "server/management/diagnosis/routing_findings.h"
 #include "server/management/diagnosis/setup_findings.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/management/ui/texts.h"
@@ -219,14 +221,16 @@ void add_costly_rule(Findings& all, const BrokerContext& node,
 void add_exchange(Findings& all, const BrokerContext& node, const ListedExchange& row,
                   const History& history) {
   add_exchange_losses(all, row, history);
-  if (row.spec.counters) {
-    add_costly_rule(all, node, row.spec.counters->costly_rule.last(), "exchange",
+  if (row.problems) {
+    add_routing_findings(all, row, node.clock().now_ms());
+    add_costly_rule(all, node, row.problems->costly_rule, "exchange",
                     {row.definition.vhost, row.definition.name});
   }
 }
 
-void add_streams(Findings& all, const BrokerContext& node, const Suspects& stats) {
+void add_consumer_rules(Findings& all, const BrokerContext& node, const Suspects& stats) {
   for (const QueueRow& row : stats.queues) {
+    add_consumer_rule_findings(all, row, node.clock().now_ms());
     if (row.state.stream)
       add_costly_rule(all, node, row.state.stream->costly_rule, "queue", {row.vhost(), row.name()});
   }
@@ -331,7 +335,7 @@ std::vector<Finding> all_findings(const BrokerContext& node, const Suspects& sta
   add_queues(all, stats, history);
   for (const ListedExchange& row : stats.exchanges) add_exchange(all, node, row, history);
   add_losses_of_deleted(all, node, stats);
-  add_streams(all, node, stats);
+  add_consumer_rules(all, node, stats);
   add_clients(all, node, stats, sees);
   add_failed_links(all, federation.list());
   add_missing_upstreams(all, *node.registry.in_force());

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "server/core/control/routes/routing_problems.h"
 #include "server/core/durability/lost_and_found.h"
 #include "server/core/queues/queue_host.h"
 #include "server/core/queues/queue_names.h"
@@ -17,10 +18,15 @@ namespace {
 
 // Whether the queue may have a finding that does not come from QueueDiagnosis.
 bool may_have_other_finding(const QueueHost& host, const QueueState& state) {
-  return (state.stream && state.stream->costly_rule) ||
+  return (state.stream && state.stream->costly_rule) || !state.rule_misses.empty() ||
          (state.depth.consumers > 1 && host.settings().group_by) ||
          (state.messages() > 0 && is_shovel_queue(host.identity().name)) ||
          host.identity().vhost == kLostAndFoundVhost;
+}
+
+bool may_have_finding(const ExchangeCounts& it) {
+  return it.is_router || (it.flow != nullptr && it.flow->counts[FlowCount::kUnroutable] > 0) ||
+         (!it.name.empty() && routing_problems(it.vhost, it.vhost.exchanges.find(it.name)->second));
 }
 
 // Diagnoses queues batch by batch, and keeps the names of the worst.
@@ -90,8 +96,7 @@ Suspects find_suspects(BrokerContext& node, const History& history, std::size_t 
   };
   visitors.after_queue_batch = [&] { worst.rank_batch(shows, omitted); };
   visitors.exchange = [&](const ExchangeCounts& it) {
-    if (it.is_router || (it.flow != nullptr && it.flow->counts[FlowCount::kUnroutable] > 0))
-      exchanges.insert({it.vhost.name, std::string(it.name)});
+    if (may_have_finding(it)) exchanges.insert({it.vhost.name, std::string(it.name)});
   };
   visit_objects(node, visitors);
 

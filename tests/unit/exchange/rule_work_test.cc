@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <gtest/gtest.h>
@@ -81,6 +82,21 @@ TEST(RuleWork, LookUpsOfTheIndexAreCounted) {
   const std::string body = "{\"a\": [" + times(2000, [](const auto& n) { return n + ","; }) + "0]}";
   ASSERT_EQ(status_of(rig, "", body), RouteStatus::kTooCostly);
   EXPECT_TRUE(rig.router.costly_rule().rule.starts_with("body.a["));
+}
+
+TEST(RuleWork, TheCostliestRuleIsNamedWheneverItRuns) {
+  // Each function costs a tenth of the limit, so only all rules together exceed it.
+  const std::string body(kSmallLimit / 20, 'a');
+  const std::string costliest =
+      "LOWER(LOWER(body)) = 'b' OR LOWER(UPPER(body)) = 'b' OR UPPER(LOWER(body)) = 'b'";
+  std::vector<std::string> rules{costliest, "UPPER(UPPER(UPPER(body))) = 'b'", "LOWER(body) = 'b'"};
+  std::ranges::sort(rules);
+  do {
+    RouterRig rig;
+    for (const std::string& rule : rules) rig.routes.bind(RouterRig::binding(1, rule));
+    ASSERT_EQ(status_of(rig, "", body), RouteStatus::kTooCostly);
+    EXPECT_EQ(rig.router.costly_rule().rule, costliest);
+  } while (std::ranges::next_permutation(rules).found);
 }
 
 TEST(RuleWork, CheapRulesOfAllExchangesAddUp) {

@@ -517,7 +517,7 @@ bool IncomingPublish::discard_unroutable(const queue::Message& message,
   const ClientContext& client = connection_.client();
   const std::string_view exchange = has_fixed_queue() ? exchange_ : message.exchange();
   const std::string_view routing_key = has_fixed_queue() ? routing_key_ : message.routing_key();
-  const std::string_view because = describe_body_problem(routed.body_problem);
+  const std::string_view because = describe_read_problem(routed.read_problem);
   if (routed.filtered || (terms_.expects_unroutable && because.empty())) {
     const auto reason = routed.duplicate ? DiscardReason::kDuplicate : DiscardReason::kUnroutable;
     discard(*client.vhost(), exchange, {.reason = reason, .intended = true});
@@ -541,7 +541,7 @@ Published IncomingPublish::keep_unroutable(RoutedPublish& publish, const Routed&
   Published published = give_to_queues(publish, routed, seq);
   DiscardKeeper& keeper = *queues_of(connection_.loop()).keeper();
   const queue::MessageRef copy = keeper.copy_for_publisher(
-      vhost, {DiscardReason::kUnroutable, describe_body_problem(routed.body_problem)}, *sent);
+      vhost, {DiscardReason::kUnroutable, describe_read_problem(routed.read_problem)}, *sent);
   const std::optional<QueueId> target = vhost.routes->tables().discarded_queue;
   if (!copy || !target) return published;
   if (publish.commit != nullptr) {

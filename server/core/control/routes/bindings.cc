@@ -64,7 +64,10 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
     return turn.wait_for_pending(reply, again);
   }
   // The configuration's own warnings name the line of the file.
-  if (is_of_client) log_rule_warnings(vhost.name, source.spec, change.binding);
+  if (is_of_client) {
+    log_rule_warnings(vhost.name, source.spec, change.binding);
+    log_bypassed_rule(vhost, source.spec, change.binding);
+  }
   if (!source.spec.history) return turn.wait(changes_before, reply, again);
   // What comes from now on takes the binding; what came before is replayed before the answer.
   const auto replay_first = [reply, change, history = source.spec.history,

@@ -13,6 +13,7 @@
 #include "server/core/control/loading/rows.h"
 #include "server/core/control/queues/delay_queues.h"
 #include "server/core/control/queues/key_queues.h"
+#include "server/core/control/routes/routing_problems.h"
 #include "server/core/control/routes/rule_format.h"
 #include "server/core/queues/managed_queues.h"
 #include "server/core/queues/publish/delayed_message.h"
@@ -177,6 +178,7 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
     record.spec.cache = exchange::make_deduplication_cache(protocol::FieldTable(wanted.arguments));
   bring_into_force(control, vhost, &record);
   log_policy("exchange", vhost, wanted.name, record.policy, /*fresh=*/true);
+  log_ignored_alternate(vhost, record);
   if (is_stored(record) && record.spec.router.conflict >= config::Conflict::kShare)
     request_rule_format(control);
   if (exchange::routing_type(record.spec) == exchange::ExchangeType::kRecentHistory) {

@@ -41,6 +41,12 @@ void log_rule_warnings(std::string_view vhost, const exchange::ExchangeSpec& sou
   for (const std::string& warning : warnings) warn_of_rule(vhost, source, binding, warning);
 }
 
+void log_bypassed_rule(const Vhost& vhost, const exchange::ExchangeSpec& source,
+                       const exchange::Binding& binding) {
+  if (vhost.routes.exists_with_and_without_rule(binding))
+    warn_of_rule(vhost.name, source, binding, std::string(config::kBypassedRuleWarning));
+}
+
 void log_rule_advice(Control& control, const std::string& vhost_name, const std::string& source,
                      const queue::Message& sample) {
   constexpr std::size_t kLoggedMax = 1000;

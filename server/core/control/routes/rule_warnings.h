@@ -16,6 +16,11 @@ void log_rule_warnings(std::string_view vhost, const exchange::ExchangeSpec& sou
                        const std::vector<exchange::Binding>& replaced = {});
 
 struct Control;
+struct Vhost;
+
+// Warns if a new binding now exists both with and without a rule. For the control loop.
+void log_bypassed_rule(const Vhost& vhost, const exchange::ExchangeSpec& source,
+                       const exchange::Binding& binding);
 
 // Logs why the rules of an exchange have left this message out, if that looks like a mistake. Each
 // piece of advice is logged once. For the control loop.

@@ -115,7 +115,7 @@ bool DeadLetters::count_unrouted(const Letter& letter, const Routed& routed) {
   using enum QueueLosses::Cause;
   if (!routed.filtered)
     return count_lost(letter, kNoRoute, /*taken=*/false,
-                      describe_body_problem(routed.body_problem));
+                      describe_read_problem(routed.read_problem));
   return count_lost(letter, routed.duplicate ? kDuplicate : kFiltered);
 }
 

@@ -267,6 +267,24 @@ void ConsumerDispatcher::report(QueueState* state) {
   loop_.assert_home();
   for (const auto& [id, link] : links_) state->consumer_connections.push_back(link->to.connection);
   report_details(state);
+  report_rule_misses(state);
+}
+
+void ConsumerDispatcher::report_rule_misses(QueueState* state) {
+  rule_misses_.expire(loop_.now());
+  const std::uint64_t unread = state->selection ? state->selection->unread : 0;
+  if (std::exchange(reported_unread_, unread) != unread && unread > 0)
+    rule_misses_.add("", state->selection->read_problem, loop_.now());
+  for (const RuleMisses::Summary& it : rule_misses_.take_news()) {
+    log_of(LogArea::kQueue)
+        .warn(
+            "queue '{}' in vhost '{}' did not deliver to {}, because {}; see `leveretctl "
+            "attention`",
+            host_.identity().name, host_.identity().vhost,
+            it.names.empty() ? "a consumer" : "consumer " + it.names,
+            describe_read_problem(it.problem));
+  }
+  if (state->selection || state->stream) state->rule_misses = rule_misses_;
 }
 
 void ConsumerDispatcher::send(queue::Effect& delivery) {

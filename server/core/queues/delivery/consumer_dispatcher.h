@@ -130,6 +130,7 @@ class ConsumerDispatcher {
 
   Loop& loop_;
   QueueHost& host_;
+  RuleMisses rule_misses_;
 
  private:
   class Tracer;
@@ -160,7 +161,9 @@ class ConsumerDispatcher {
   void send_by_mail(ConsumerLink& link, const queue::Effect& delivery, queue::MessageRef&& message);
   void send_due_answers();
   void log_rule_warnings(const Consumer& consumer);
+  void report_rule_misses(QueueState* state);
 
+  std::uint64_t reported_unread_ = 0;  // See SelectionCounts::unread.
   // The hash of its text. Workers that share a rule, or that reconnect, cause one warning.
   std::size_t last_warned_rule_ = 0;
   Links links_;

@@ -22,7 +22,7 @@ class MessageFieldReader final : public queue::FieldReader {
   config::rule::FieldSource& open_request(const exchange::RouteRequest& request);
 
   bool has_refused_large_body() override {
-    return fields_.body_problem() == exchange::BodyProblem::kTooLarge;
+    return fields_.body_problem() == exchange::ReadProblem::kTooLarge;
   }
 
  private:

@@ -16,11 +16,14 @@ namespace {
 using Filtered = queue::stream::Readers::Filtered;
 
 std::function<Filtered(const queue::Message&)> rule_filter(
-    HomeQueues& queues, const std::shared_ptr<const config::rule::Expression>& rule) {
+    Loop& loop, const std::shared_ptr<const config::rule::Expression>& rule, const std::string& tag,
+    RuleMisses* misses) {
   if (!rule) return nullptr;
-  return [&queues, rule](const queue::Message& message) {
+  return [&loop, &queues = queues_of(loop), rule, tag, misses](const queue::Message& message) {
     config::rule::FieldSource& fields = queues.field_reader().open(message);
-    const bool accepted = config::rule::holds(*rule, fields);
+    const auto [accepted, problem] = config::rule::apply_rule(*rule, fields);
+    if (problem != config::rule::ReadProblem::kNone) [[unlikely]]
+      misses->add(tag, problem, loop.now());
     queues.note_filter_work(fields.budget().spent());
     // The cost of one delivery in units of rule work. Costly filters use up the pump's budget.
     constexpr std::uint64_t kWorkPerDelivery = 256;
@@ -58,7 +61,7 @@ ConsumerId StreamDispatcher::add_consumer(const Consumer& consumer,
   if (consumer.tag.empty()) reading.start = config::StreamReading::Start::kResume;
   stream_.schedule_tick();
   return stream_.readers().add(
-      {terms, reading, consumer.tag, rule_filter(queues_of(loop_), reading.rule)},
+      {terms, reading, consumer.tag, rule_filter(loop_, reading.rule, consumer.tag, &rule_misses_)},
       stream_.next_offset(), loop_.wall_ms());
 }
 

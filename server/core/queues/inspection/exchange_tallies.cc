@@ -60,7 +60,10 @@ ExchangeTallies::Flows ExchangeTallies::take() {
   for (auto& [name, tally] : by_name_) {
     std::sort(tally.keys.begin(), tally.keys.end(),
               [](const KeptKey& a, const KeptKey& b) { return a.order > b.order; });
-    flows[name] = {tally.counts, {tally.keys.begin(), tally.keys.end()}, std::move(tally.discards)};
+    flows[name] = {tally.counts,
+                   {tally.keys.begin(), tally.keys.end()},
+                   std::move(tally.discards),
+                   std::move(tally.rule_misses)};
   }
   by_slot_.clear();
   by_name_.clear();

@@ -29,6 +29,7 @@ class ExchangeTallies {
   void count(const exchange::RouteSnapshot& routes, const exchange::RouteEvents& events);
   void count(std::string_view exchange, FlowCount what) { ++tally_of(exchange).counts[what]; }
   DiscardTally& discards(std::string_view exchange) { return tally_of(exchange).discards; }
+  RuleMisses& rule_misses(std::string_view exchange) { return tally_of(exchange).rule_misses; }
   // Counts a dropped message and keeps its routing key. describe() is called only if none of the
   // kept keys is from `from`. It is empty if the publisher is not known. See also Discard::because.
   void note_unroutable(std::string_view exchange, std::string_view routing_key, ConnectionId from,
@@ -47,6 +48,7 @@ class ExchangeTallies {
     Counts counts;
     std::vector<KeptKey> keys;
     DiscardTally discards;
+    RuleMisses rule_misses;
   };
 
   Tally& tally_of(std::string_view exchange);

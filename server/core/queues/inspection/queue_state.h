@@ -68,6 +68,7 @@ struct QueueState {
   // Of a stream, all of whose messages count as ready, with the bytes of its files.
   std::shared_ptr<const StreamState> stream;
   std::shared_ptr<const QueueLosses> losses;  // null if the queue has dropped nothing
+  RuleMisses rule_misses;                     // of its consumers
   QueueHistory history;
 
   std::uint64_t messages() const { return depth.ready + depth.unacked; }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "exchange/content/recipient.h"
 #include "exchange/content/router_counters.h"
 #include "exchange/extra_keys.h"
 #include "exchange/types/deduplication_claims.h"
@@ -21,11 +22,18 @@ void report_costly_rule(Loop& loop, const VhostView& vhost, const exchange::Rout
   if (!event) return;
   log_of(LogArea::kQueue)
       .warn(
-          "router '{}' in vhost '{}' could not route a message of {} bytes, because the rules "
+          "exchange '{}' in vhost '{}' could not route a message of {} bytes, because the rules "
           "exceed the work limit ({} times so far). Simplify or remove the costliest rule, which "
           "binds '{}': {}",
           costly.exchange, vhost.name, request.body.size(), event->count, event->owner,
           event->rule);
+}
+
+[[gnu::cold]] void count_unread_rules(Loop& loop, const VhostView& vhost) {
+  for (const auto& [source, recipient, problem] : routes_of(loop).router().unread_rules()) {
+    vhost.tallies->rule_misses(source).add(
+        recipient == nullptr ? "" : recipient->destination_name.view(), problem, loop.now());
+  }
 }
 
 // Adds the result to *routed.
@@ -164,10 +172,14 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
           : run_router(loop, vhost, request, queues, &routed);
   if (const auto& events = routes_of(loop).router().events(); !events.empty()) [[unlikely]] {
     // A message that a rule could not read is lost, and was not left out on purpose.
-    routed.body_problem = outcome.body_problem;
-    routed.filtered = routed.body_problem == exchange::BodyProblem::kNone && is_filtered(events);
+    routed.read_problem = outcome.read_problem;
+    routed.filtered = routed.read_problem == exchange::ReadProblem::kNone && is_filtered(events);
     if (routed.filtered && !request.probe) routes_of(loop).offer_sample(vhost, request);
     if (!request.probe && !is_counted) vhost.tallies->count(*vhost.routes, events);
+  }
+  if (outcome.read_problem != exchange::ReadProblem::kNone && !is_counted) [[unlikely]] {
+    // The probe for a kept dead letter is its real route.
+    if (!request.probe || source == kDeadLetter) count_unread_rules(loop, vhost);
   }
   routed.routes_version = vhost.routes->version();
   routed.cacheable = outcome.cacheable && outcome.status == exchange::RouteStatus::kOk;

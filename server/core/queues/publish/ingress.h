@@ -42,7 +42,7 @@ struct Routed {
     slip_change = exchange::SlipChange::kNone;
     histories.clear();
     rule_work = 0;
-    body_problem = exchange::BodyProblem::kNone;
+    read_problem = exchange::ReadProblem::kNone;
     too_costly = delayed = to_control_queue = filtered = duplicate = false;
   }
 
@@ -56,7 +56,7 @@ struct Routed {
   bool cacheable = false;
   bool delayed = false;
   bool to_control_queue = false;
-  exchange::BodyProblem body_problem = exchange::BodyProblem::kNone;
+  exchange::ReadProblem read_problem = exchange::ReadProblem::kNone;
   bool filtered = false;   // see is_filtered()
   bool duplicate = false;  // a deduplicating exchange has left the message out
   // Null unless the message has met a deduplicating exchange. The publishing code passes

@@ -29,7 +29,7 @@ bool MessageRule::matches(const queue::Message& message) {
   fields_.forget();
   fields_.show(request, body_bytes_max_);
   const bool holds = config::rule::holds(rule_, fields_);
-  if (fields_.body_problem() != exchange::BodyProblem::kTooLarge && !fields_.budget().exceeded())
+  if (fields_.body_problem() != exchange::ReadProblem::kTooLarge && !fields_.budget().exceeded())
     return holds;
   ++undecided_;
   return false;

@@ -92,7 +92,8 @@ function objectSteps(it) {
   if (it.kind === 'upstream' || it.trouble === 'no_upstream') return open('step.federation', 'federation');
   if (it.kind === 'shovel') return open('step.shovels', 'shovels');
   if (it.kind === 'policy') return open('step.policies', 'policies');
-  if (/^(costly_rule|control_refused)$/.test(it.trouble)) return open('step.rules', 'exchange', { vhost, name });
+  if (/^(costly_rule|control_refused|rule_bypassed)$/.test(it.trouble))
+    return open('step.rules', 'exchange', { vhost, name });
   return linkButton(t('step.route'), routeAddress(vhost, name, it.unroutable_keys?.[0]?.routing_key));
 }
 
