@@ -4,6 +4,10 @@ target_link_libraries(leveret_model PUBLIC leveret_config PRIVATE OpenSSL::Crypt
 
 # RE2 brings compiler options that the precompiled headers do not have.
 add_library(leveret_re2 STATIC rule/linear_regex.cc)
+# Debian's shared library does not export the hooks with which a slow search is stopped.
+find_library(RE2_WITH_HOOKS NAMES libre2.a re2 HINTS ${RE2_LIBRARY_DIRS} NAMES_PER_DIR REQUIRED)
+list(FILTER RE2_LINK_LIBRARIES EXCLUDE REGEX "/libre2[.]")
+set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_LINK_LIBRARIES "${RE2_WITH_HOOKS};${RE2_LINK_LIBRARIES}")
 target_link_libraries(leveret_re2 PRIVATE leveret_flags PkgConfig::RE2)
 
 leveret_library(config COLD . metadata rabbitmq yaml)

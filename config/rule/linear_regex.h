@@ -1,5 +1,6 @@
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -17,16 +18,23 @@ class LinearRegex {
   ~LinearRegex();
 
   // Empty if the pattern is valid. The other functions require that.
-  const std::string& error() const;
+  const std::string& error() const { return error_; }
   // The number of instructions. A search takes at most that many steps for each byte.
-  std::uint64_t size() const;
-  // Charges the worst case first, and returns false if that exceeds the budget.
+  std::uint64_t size() const { return size_; }
+  // Charges the time that the search takes. If that exceeds the budget, the search stops when its
+  // cache of states is next full, and the result is false.
   bool occurs_in(std::string_view text, WorkBudget& budget) const;
 
  private:
   struct Program;
-  std::unique_ptr<const Program> program_;
+
+  bool search_with_meter(std::string_view text, WorkBudget& budget) const;
+
+  std::unique_ptr<Program> program_;
+  std::string error_;
+  std::uint64_t size_ = 0;
   std::uint64_t steps_per_byte_ = 0;
+  mutable std::atomic<bool> has_filled_cache_ = false;
 };
 
 }  // namespace leveret::config::rule

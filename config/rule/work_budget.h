@@ -6,6 +6,7 @@ namespace leveret::config::rule {
 
 // What all rules together may spend on one message. Work is counted, not timed, so a message has
 // the same outcome on every machine. One unit stands for about a nanosecond of an optimised build.
+// Only LinearRegex reads a clock, because RE2 does not report its steps.
 inline constexpr std::uint64_t kMessageWorkMax = 50'000'000;
 // The work for each value of a field with [*]. The values are kept until the next message, so this
 // also limits their memory.

@@ -3,6 +3,8 @@
 install(TARGETS leveret leveretctl RUNTIME DESTINATION bin)
 # The name that Debian wants.
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION share/doc/leveret RENAME copyright)
+# RE2 is linked statically, and its licence asks for this notice.
+install(FILES /usr/share/doc/libre2-dev/copyright DESTINATION share/doc/leveret RENAME copyright.re2 OPTIONAL)
 install(FILES ${PROJECT_SOURCE_DIR}/config/leveret.example.yaml
         DESTINATION share/doc/leveret/examples)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs DESTINATION share/doc/leveret)
