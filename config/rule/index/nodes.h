@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "config/rule/index/interval_tree.h"
 #include "config/rule/index/rule_index.h"
@@ -75,6 +76,9 @@ struct IndexBranch : RefCounted {
   std::uint32_t word_count = 0;
   std::size_t text_bytes_max = 0;  // No constant or bound is longer.
   Subject subject;
+  // The conditions on the way to this branch that are in the subject's group. Only the elements
+  // that meet them are looked up.
+  std::vector<IndexCondition> element_filter;
   PersistentMap<NodesByConstant> equal;
   // If the edges are lists: for each of their values, the key of its edge in `equal`.
   PersistentMap<ConstantsByConstant> list_values;

@@ -89,9 +89,9 @@ void put_behind_lists(Paths& term) {
 // Finds the paths of a rule, or of the condition of a kAny.
 class Planner final : private FieldSource {
  public:
-  // `list` is the field of a kAny without a variable, or null.
-  Planner(std::shared_ptr<const Field> list, const RankTerms& rank)
-      : list_(std::move(list)), rank_(rank) {}
+  // `list` is the field of a kAny without a variable, or null. `groups` counts the rule's groups.
+  Planner(const Expression* list, const RankTerms& rank, std::uint16_t* groups)
+      : list_(list), rank_(rank), groups_(groups) {}
 
   Paths paths_of(const Expression& rule) {
     const std::vector<Expression>& operands = rule.operands;
@@ -144,11 +144,16 @@ class Planner final : private FieldSource {
   Paths any_element(const Expression& any) const {
     const Expression& list = any.operands[1];
     Paths paths =
-        Planner(any.variable == 0 ? list.field : nullptr, rank_).paths_of(any.operands[0]);
+        Planner(any.variable == 0 ? &list : nullptr, rank_, groups_).paths_of(any.operands[0]);
+    const std::uint16_t group = ++*groups_;
     for (IndexPath& path : paths) {
-      // In the index, each condition may be met by another element.
+      // A group only narrows the search. Some conditions may still be met by another element.
       if (any.variable != 0 || path.conditions.size() > 1) path.decides = false;
-      for (IndexCondition& condition : path.conditions) condition.subject.picked_by = 0;
+      for (IndexCondition& condition : path.conditions) {
+        Subject& subject = condition.subject;
+        subject.picked_by = 0;
+        if (any.variable != 0 && subject.variable == any.variable) subject.group = group;
+      }
     }
     return paths;
   }
@@ -169,7 +174,8 @@ class Planner final : private FieldSource {
     Expression* source =
         elements == 0 ? sources.front() : *std::ranges::find_if(sources, is_element);
     if (list_ && source->op != Operator::kElement) return std::nullopt;
-    Subject subject = Subject::of(list_ ? list_ : source->field);
+    Subject subject = Subject::of((list_ ? list_ : source)->field);
+    subject.variable = (list_ ? list_ : source)->variable;
     if (elements > 0) {
       subject.picked_by = static_cast<std::uint8_t>(1 + source->variable);
       *source = {};
@@ -353,8 +359,9 @@ class Planner final : private FieldSource {
     return chosen;
   }
 
-  const std::shared_ptr<const Field> list_;
+  const Expression* const list_;
   const RankTerms& rank_;
+  std::uint16_t* const groups_;
 };
 
 // Among equals the body comes last, so that it is not parsed for rules that a header excludes.
@@ -362,6 +369,20 @@ auto position_of(const IndexCondition& condition) {
   return std::tuple(condition.is_movable(), condition.breadth(), condition.test == Test::kWord,
                     condition.follows_lists, condition.subject.field->reads_body(),
                     condition.subject.key.view());
+}
+
+// Numbers the groups of a path from 1 on, so that similar paths share their edges.
+void renumber_groups(IndexPath* path) {
+  std::vector<std::uint16_t> groups;
+  for (IndexCondition& condition : path->conditions) {
+    Subject& subject = condition.subject;
+    if (subject.group == 0) continue;
+    auto known = std::ranges::find(groups, subject.group);
+    if (known == groups.end()) known = groups.insert(known, subject.group);
+    subject.group = static_cast<std::uint16_t>(1 + (known - groups.begin()));
+    subject.key =
+        SharedString(("group " + std::to_string(subject.group) + " ").append(subject.key.view()));
+  }
 }
 
 }  // namespace
@@ -392,9 +413,11 @@ double IndexCondition::breadth() const {
 }
 
 std::vector<IndexPath> index_paths(const Expression& rule, const RankTerms& rank) {
-  std::vector<IndexPath> paths = planning::Planner(nullptr, rank).paths_of(rule);
+  std::uint16_t groups = 0;
+  std::vector<IndexPath> paths = planning::Planner(nullptr, rank, &groups).paths_of(rule);
   for (IndexPath& path : paths) {
     std::ranges::sort(path.conditions, {}, planning::position_of);
+    planning::renumber_groups(&path);
     // The index follows the type rules of the native language.
     if (rule.dialect != Dialect::kNative) path.decides = false;
   }

@@ -30,6 +30,10 @@ struct Subject {
   bool expects_null = false;
   // While the condition of a kAny is planned: 1 + the variable that picks one of the values, or 0.
   std::uint8_t picked_by = 0;
+  std::uint8_t variable = 0;  // The variable of ANY(...) from which the field starts, or 0.
+  // One element of an array must meet all conditions of a path that have the same group. The key
+  // includes the group. 0 is none.
+  std::uint16_t group = 0;
 };
 
 struct IndexCondition {

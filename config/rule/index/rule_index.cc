@@ -238,12 +238,26 @@ class Change {
     return added;
   }
 
+  // Returns the conditions that have been followed, and are in the same group as the next one.
+  std::vector<IndexCondition> followed_in_group(Conditions rest) const {
+    std::vector<IndexCondition> followed;
+    const std::uint16_t group = rest[0]->subject.group;
+    for (const IndexCondition& it : path_.conditions) {
+      if (group != 0 && it.subject.group == group && std::ranges::count(rest, &it) == 0)
+        followed.push_back(it);
+    }
+    return followed;
+  }
+
   void change_branch(Ref<IndexBranch>* slot, Conditions rest) const {
     const IndexCondition& edge = *rest[0];
     const std::string_view low = edge.text_low.view();
     const std::string_view end = edge.text_end.view();
     IndexBranch& branch = editable(slot);
-    if (branch.edge_count == 0) branch.subject = edge.subject;
+    if (branch.edge_count == 0) {
+      branch.subject = edge.subject;
+      branch.element_filter = followed_in_group(rest);
+    }
     branch.text_bytes_max = std::max({branch.text_bytes_max, low.size(), end.size()});
     // Returns whether the child remains.
     const auto change_child = [&](Ref<IndexNode>* child) {

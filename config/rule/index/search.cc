@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string_view>
 
+#include "config/rule/index/element_filter.h"
 #include "config/rule/index/nodes.h"
 #include "config/rule/like.h"
 
@@ -242,7 +244,12 @@ class IndexSearch::Walk {
     points.reversed_texts.clear();
     const Expression* function = branch.subject.function.get();
     const Elements elements = message_->get_each(*branch.subject.field);
+    std::optional<ElementFilter> filter;
+    // In a damaged body, one NULL stands for all the elements behind the damage.
+    if (!branch.element_filter.empty() && !branch.subject.expects_null)
+      filter.emplace(branch.element_filter, elements, *message_);
     for (std::size_t i = 0; i < elements.size && budget_.spend(kPointWork); ++i) {
+      if (filter && !filter->accepts(i)) continue;
       const TextStack::Scope scope(message_->texts());
       const Value element = elements[i];
       add_element(branch, function ? compute(*function, element, *message_) : element, &points);

@@ -51,6 +51,9 @@ class ValueList {
     IndexCondition edge = all->front();
     edge.subject.key = SharedString("list " + subject_ + layer);
     edge.list = all;
+    // The values may come from different variables, so the list says nothing about one element.
+    edge.subject.variable = 0;
+    edge.subject.group = 0;
     return {{.conditions = {edge}, .decides = decides_}};
   }
 

@@ -140,7 +140,44 @@ std::string draw_body(std::mt19937& random) {
          "," + value() + "]}";
 }
 
-RC_GTEST_PROP(RuleIndex, FindsWhatPlainEvaluationFinds, ()) {
+// Several conditions on one element, which may be nested.
+std::string draw_any_term(std::mt19937& random) {
+  std::string text =
+      one_of(random, {"ANY(body.a AS i, ", "ANY(body.a AS i, ", "ANY(body.a[*].a AS i, "});
+  for (std::size_t left = 2 + random() % 2; left > 0; --left) {
+    text += one_of(
+        random,
+        {"# = 1", "# = 'xy'", "# > 1", "# <= 2", "# & 1 = 1", "# < 'xy'", "# >= 'x'", "# LIKE 'x%'",
+         "# LIKE '%y'", "# LIKE '%x%'", "UPPER(#) = 'X'", "# IS NULL", "# IS NOT NULL",
+         "NOT EXISTS(#)", "# IN (1, 3, 4, 5, 6, 7, 8, 9, 'x')",
+         "ANY(i.a AS j, j.k > 1 AND j.v < 3 AND # > 0)", "ANY(body.a AS j, j.k = 1 AND # > 1)"},
+        one_of(random, {"i.k", "i.k", "i.v", "i.v", "i", "i.a[*].k", "body.k"}));
+    if (left > 1) text += random() % 5 == 0 ? " OR " : " AND ";
+  }
+  return text + ")";
+}
+
+std::string draw_nested_object(std::mt19937& random, int depth) {
+  const auto value = [&] {
+    if (random() % 150 == 0) return one_of(random, {"tru", "1 2"});
+    return one_of(random, {"1", "1.0", "2", "3", R"("x")", R"("xy")", "null", "[]"});
+  };
+  std::string text = "{";
+  for (const char* name : {R"("k":)", R"("v":)"}) {
+    if (random() % 6 != 0) text += name + value() + ",";
+  }
+  if (depth == 0 || random() % 8 == 0) return text + R"("z":0})";
+  text += R"("a":[)";
+  for (std::size_t left = random() % 5; left > 0; --left) {
+    text += random() % 6 == 0 ? value() : draw_nested_object(random, depth - 1);
+    if (left > 1) text += ",";
+  }
+  return text + "]}";
+}
+
+using Draw = std::string (*)(std::mt19937&);
+
+void compare_with_plain_evaluation(Draw draw_term, Draw draw_json) {
   std::mt19937 random = draw_random();
   NumberedRules rules;
   std::vector<BoundKey> keys;
@@ -148,9 +185,8 @@ RC_GTEST_PROP(RuleIndex, FindsWhatPlainEvaluationFinds, ()) {
   Numbers present;
   const auto priority_of = [](std::uint32_t i) { return static_cast<int>(i % 3); };
   for (std::uint32_t i = 0; i < 80; ++i) {
-    std::string text = draw_indexed_term(random);
-    while (random() % 2 == 0)
-      text += (random() % 5 == 0 ? " OR " : " AND ") + draw_indexed_term(random);
+    std::string text = draw_term(random);
+    while (random() % 2 == 0) text += (random() % 5 == 0 ? " OR " : " AND ") + draw_term(random);
     std::string error;
     parsed.push_back(config::rule::parse(text, &error).value());
     rules.matcher.add(keys.emplace_back(NumberedRules::key(i, text, priority_of(i))));
@@ -159,7 +195,7 @@ RC_GTEST_PROP(RuleIndex, FindsWhatPlainEvaluationFinds, ()) {
   }
   MessageFields fields;
   for (int round = 0; round < 8; ++round) {
-    const std::string body = draw_body(random);
+    const std::string body = draw_json(random);
     RC_LOG() << body << "\n";
     const RouteRequest request{.body = body};
     fields.forget();
@@ -177,6 +213,15 @@ RC_GTEST_PROP(RuleIndex, FindsWhatPlainEvaluationFinds, ()) {
   for (const std::uint32_t i : present) rules.matcher.remove(keys[i]);
   RC_ASSERT(rules.match({}).empty());
   RC_ASSERT(rules.work() == 0U);
+}
+
+RC_GTEST_PROP(RuleIndex, FindsWhatPlainEvaluationFinds, ()) {
+  compare_with_plain_evaluation(draw_indexed_term, draw_body);
+}
+
+RC_GTEST_PROP(RuleIndex, FindsWhatPlainEvaluationFindsInOneElement, ()) {
+  compare_with_plain_evaluation(draw_any_term,
+                                [](std::mt19937& random) { return draw_nested_object(random, 2); });
 }
 
 RC_GTEST_PROP(RuleIndex, TheOrderOfTermsDoesNotChangeTheCountedWork, ()) {
@@ -356,6 +401,27 @@ TEST(RuleIndex, LeavesOutRulesThatCannotMatch) {
       EXPECT_LE(rules.context.search.evaluations(), 6U);
       EXPECT_LT(rules.work(), 1000U);
     });
+  }
+}
+
+TEST(RuleIndex, OtherElementsDoNotReachTheThresholdsOfAny) {
+  const char* body = R"({"site": 1, "r": [{"kind": "pressure", "q": 0, "v": 1013, "w": -1},
+      {"kind": "temp", "q": 9, "tags": ["a"], "v": 0.5, "w": -0.5},
+      {"kind": "depth", "q": 0, "v": 700, "w": -700}]})";
+  for (const std::string condition :
+       {"r.kind = 'temp' AND r.v > #", "# <= r.v AND 'temp' = r.kind",
+        "r.kind = 'temp' AND r.w < -#", "r.kind IN ('temp', 'dew') AND r.v BETWEEN # AND 2000",
+        "r.kind = 'temp' AND r.v > # AND r.w < -#", "r.q > 5 AND r.v > #",
+        "r.kind LIKE 'te%' AND r.v > #", "r.kind LIKE '%em%' AND r.v > #",
+        "UPPER(r.kind) = 'TEMP' AND ABS(r.w) > #", "'a' IN r.tags AND r.v > #",
+        "r.kind = 'temp' AND (r.v > # OR r.w < -#)"}) {
+    for (const char* outer : {"", "body.site = 1 AND ANY(body.r AS r, r.kind = 'depth') AND "}) {
+      in_each_order((outer + ("ANY(body.r AS r, " + condition + ")")).c_str(),
+                    [&](NumberedRules& rules) {
+                      EXPECT_EQ(rules.match({.body = body}), Numbers{0});
+                      EXPECT_LE(rules.context.search.evaluations(), 12U);
+                    });
+    }
   }
 }
 
