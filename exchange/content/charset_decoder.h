@@ -18,8 +18,17 @@ class CharsetDecoder {
               std::string* out);
 
  private:
-  // Opening a converter may load a library, so they are kept. Null: the charset is unknown.
-  std::map<std::string, std::shared_ptr<void>, std::less<>> converters_;
+  struct Converter {
+    explicit Converter(const std::string& charset);
+    bool convert(std::string_view text, std::string* out) const;
+
+    std::shared_ptr<void> handle;  // Null: the charset is unknown.
+    // What iconv makes of a byte that JSON needs as ASCII, and that byte.
+    std::map<std::string, char> replaced;
+  };
+
+  // Opening a converter may load a library, so they are kept.
+  std::map<std::string, Converter, std::less<>> converters_;
 };
 
 }  // namespace leveret::exchange
