@@ -60,6 +60,15 @@ std::optional<Value> java_literal(std::string text) {
   return whole ? std::optional(Value::of_integer(*whole)) : std::nullopt;
 }
 
+std::optional<Value> hexadecimal_literal(std::string_view text) {
+  const bool is_negative = text.starts_with('-');
+  if (is_negative) text.remove_prefix(1);
+  if (!text.starts_with("0x") && !text.starts_with("0X")) return std::nullopt;
+  const auto bits = whole_number<std::uint64_t>(text.substr(2), 16);
+  if (!bits) return std::nullopt;
+  return Value::of_wide(WideInteger{*bits} * (is_negative ? -1 : 1));
+}
+
 }  // namespace
 
 std::string_view prefix_of(Dialect dialect) {
@@ -122,6 +131,7 @@ std::optional<Field> jms_field(std::string name) {
 
 std::optional<Value> number_literal(Dialect dialect, std::string_view text) {
   if (dialect == Dialect::kJms) return java_literal(leveret::lower_case(text));
+  if (auto bits = hexadecimal_literal(text); bits && dialect == Dialect::kNative) return bits;
   if (const auto whole = whole_number<std::int64_t>(text)) return Value::of_integer(*whole);
   if (const Value large = Value::of_digits(text); large.is_number()) return large;
   return real_literal<double>(text);

@@ -139,6 +139,15 @@ Value remainder_of(const Value& a, const Value& b, WorkBudget& budget) {
   return Value::of_real(std::fmod(a.real, b.real));
 }
 
+// Negative numbers are in two's complement, so a mask works on signed and unsigned fields alike.
+[[gnu::noinline]] Value common_bits(const Value& a, const Value& b) {
+  const auto is_whole = [](const Value& it) {
+    return it.is_wide() ||
+           (it.is_number() && std::abs(it.real) <= 0x1p63 && it.real == std::trunc(it.real));
+  };
+  return is_whole(a) && is_whole(b) ? Value::of_wide(a.wide() & b.wide()) : Value{};
+}
+
 // For / and %.
 Value divide_in_dialect(const Expression& part, const Value& a, const Value& b,
                         WorkBudget& budget) {
@@ -169,6 +178,7 @@ class Evaluation {
     if (part.op == Operator::kAny) return any_element(part);
     if (part.op >= Operator::kEqual) return predicate(part);
     const Value value = value_of(part);
+    if (mismatches_ != nullptr) check_condition(part, value);
     return value.kind == Value::Kind::kBoolean ? known(value.integer != 0) : Truth::kUnknown;
   }
 
@@ -266,6 +276,7 @@ class Evaluation {
     const Value a = value_of(part.operands[0]);
     const Value b = value_of(part.operands[1]);
     if (mismatches_ != nullptr) check_types(part.operands[0], a, part.operands[1], b);
+    if (part.op == Operator::kBitAnd) return common_bits(a, b);
     if (part.op >= Operator::kDivide && part.dialect != Dialect::kNative)
       return divide_in_dialect(part, a, b, budget_);
     if (a.is_wide() || b.is_wide()) {
@@ -426,16 +437,24 @@ class Evaluation {
     }
   }
 
+  // A value that stands alone as a condition is compared with TRUE.
+  [[gnu::cold]] void check_condition(const Expression& part, const Value& value) {
+    check_types(part, value, {}, Value::of_boolean(true));
+  }
+
   void check_types(const Expression& left, const Value& a, const Expression& right,
                    const Value& b) {
     constexpr std::size_t kMismatchesMax = 5;
-    const bool text_is_left = a.kind == Value::Kind::kText && b.is_number();
-    if (!text_is_left && (b.kind != Value::Kind::kText || !a.is_number())) return;
+    const bool text_is_left = a.kind == Value::Kind::kText;
+    const Value& other = text_is_left ? b : a;
+    const bool is_boolean = other.kind == Value::Kind::kBoolean;
+    if ((!text_is_left && b.kind != Value::Kind::kText) || (!is_boolean && !other.is_number()))
+      return;
     const auto field_of = [this](const Expression& part) {
       return part.op == Operator::kElement ? list_ : part.field.get();
     };
     const TypeMismatch found{field_of(text_is_left ? left : right),
-                             field_of(text_is_left ? right : left)};
+                             field_of(text_is_left ? right : left), is_boolean};
     if (mismatches_->size() < kMismatchesMax &&
         std::find(mismatches_->begin(), mismatches_->end(), found) == mismatches_->end()) {
       mismatches_->push_back(found);

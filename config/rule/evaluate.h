@@ -103,11 +103,12 @@ RuleResult apply_rule(const Expression& rule, FieldSource& message);
 // lives until the caller's TextStack::Scope ends.
 Value compute(const Expression& part, const Value& element, FieldSource& message);
 
-// A place where a rule has met text and a number together. The pointers lead into the rule. Each is
-// null if that side is not simply a field.
+// A place where a rule has met text and a number or a boolean. The pointers lead into the rule.
+// Each is null if that side is not simply a field.
 struct TypeMismatch {
   const Field* text = nullptr;
-  const Field* number = nullptr;
+  const Field* other = nullptr;
+  bool is_boolean = false;
 
   bool operator==(const TypeMismatch&) const = default;
 };

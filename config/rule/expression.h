@@ -80,6 +80,7 @@ enum class Operator : std::uint8_t {
   kAdd,
   kSubtract,
   kMultiply,
+  kBitAnd,
   kDivide,
   kRemainder,
   kAbsolute,

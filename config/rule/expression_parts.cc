@@ -1,5 +1,7 @@
 #include <algorithm>
 #include <bit>
+#include <cfloat>
+#include <cmath>
 #include <utility>
 
 #include "config/rule/unpack.h"
@@ -52,6 +54,22 @@ bool may_be_text(const Expression& part) {
   return may_be_anything(part) || part.constant.kind == Value::Kind::kText ||
          (part.op >= Operator::kLower && part.op <= Operator::kSubstring) ||
          unpacks(part, PackedFormat::Type::kText, PackedFormat::Type::kText);
+}
+
+void round_like_packed_float(std::vector<Expression>* sides) {
+  const auto is_float = [](const Expression& part) {
+    return unpacks(part, PackedFormat::Type::kFloat, PackedFormat::Type::kFloat) &&
+           std::bit_cast<PackedFormat>(part.operands[2].constant.integer).bytes == sizeof(float);
+  };
+  const auto is_constant = [](const Expression& part) { return part.op == Operator::kConstant; };
+  const auto floats = std::ranges::count_if(*sides, is_float);
+  if (floats == 0 || floats + std::ranges::count_if(*sides, is_constant) < std::ssize(*sides))
+    return;
+  for (Expression& side : *sides) {
+    const double size = std::abs(side.constant.real);
+    if (side.constant.kind == Value::Kind::kReal && size >= FLT_MIN && size <= FLT_MAX)
+      side.constant = Value::of_real(static_cast<float>(side.constant.real));
+  }
 }
 
 bool may_have_path(const Field& field) {

@@ -2,6 +2,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "config/rule/expression.h"
 
@@ -18,6 +19,9 @@ Expression with_counted_elements(const Expression& part);
 bool may_be_condition(const Expression& part);
 bool may_be_number(const Expression& part);
 bool may_be_text(const Expression& part);
+// If a comparison tests an unpacked float of 4 bytes, rounds its constants as the sender has
+// rounded the value. Otherwise no such float would equal 21.1.
+void round_like_packed_float(std::vector<Expression>* sides);
 
 bool may_have_path(const Field& field);
 // REQUIRES: may_have_path(*field).

@@ -28,6 +28,7 @@ constexpr auto kComparisons = std::to_array<Spelling>({{"=", Operator::kEqual},
                                                        {"<=", Operator::kLessOrEqual},
                                                        {">", Operator::kGreater},
                                                        {">=", Operator::kGreaterOrEqual}});
+constexpr auto kMasks = std::to_array<Spelling>({{"&", Operator::kBitAnd}});
 constexpr auto kSums = std::to_array<Spelling>({{"+", Operator::kAdd}, {"-", Operator::kSubtract}});
 constexpr auto kProducts = std::to_array<Spelling>(
     {{"*", Operator::kMultiply}, {"/", Operator::kDivide}, {"%", Operator::kRemainder}});
@@ -145,6 +146,7 @@ class Parser : private TokenReader {
   // With [*], the negation applies to each element: a[*] NOT LIKE 'x%' is true if any is not.
   Expression finish_predicate(Expression test, bool negated) {
     if (test.op != Operator::kLike) read_times(&test.operands);
+    round_like_packed_float(&test.operands);
     std::optional<Expression> list;
     for (Expression& operand : test.operands) extract_list(&operand, &list);
     if (negated) test = make(Operator::kNot, std::move(test));
@@ -186,27 +188,27 @@ class Parser : private TokenReader {
   }
 
   Expression predicate() {
-    Expression result = sum();
+    Expression result = masked();
     if (const auto op = take_operator(kComparisons)) {
-      return finish_predicate(make(*op, std::move(result), sum()), false);
+      return finish_predicate(make(*op, std::move(result), masked()), false);
     }
     const bool is = take("IS");
     const bool negated = take("NOT");
     if (is && is_native() && take("DISTINCT")) {
       expect("FROM");
-      result = make(Operator::kIsDistinct, std::move(result), sum());
+      result = make(Operator::kIsDistinct, std::move(result), masked());
     } else if (is) {
       expect("NULL");
       result = make(Operator::kIsNull, std::move(result));
     } else if (take("BETWEEN")) {
-      result = make(Operator::kBetween, std::move(result), sum());
+      result = make(Operator::kBetween, std::move(result), masked());
       expect("AND");
-      append(&result, sum());
+      append(&result, masked());
     } else if (take("IN")) {
       if (is_native() && !token_.is("(")) return membership(std::move(result), negated);
       expect("(");
-      result = make(Operator::kIn, std::move(result), sum());
-      while (take(",")) append(&result, sum());
+      result = make(Operator::kIn, std::move(result), masked());
+      while (take(",")) append(&result, masked());
       expect(")");
     } else if (take("LIKE")) {
       result = make(Operator::kLike, std::move(result), like_pattern());
@@ -254,6 +256,8 @@ class Parser : private TokenReader {
     return result;
   }
 
+  // Unlike in C, & binds more tightly than a comparison, so `flags & 4 = 4` tests a bit.
+  Expression masked() { return is_native() ? arithmetic(kMasks, &Parser::sum) : sum(); }
   Expression sum() { return arithmetic(kSums, &Parser::product); }
   Expression product() { return arithmetic(kProducts, &Parser::signed_value); }
 
@@ -323,14 +327,14 @@ class Parser : private TokenReader {
 
   Expression text_argument() {
     const Token begin = token_;
-    Expression argument = sum();
+    Expression argument = masked();
     if (!may_be_text(argument)) fail_at(begin, "text or a field");
     return argument;
   }
 
   Expression number_argument() {
     const Token begin = token_;
-    return as_number(begin, sum());
+    return as_number(begin, masked());
   }
 
   // The following functions parse what stands between the parentheses of a call.
@@ -346,7 +350,7 @@ class Parser : private TokenReader {
 
   Expression cast() {
     const Token begin = token_;
-    Expression argument = sum();
+    Expression argument = masked();
     if (!may_be_text(argument)) argument = as_number(begin, std::move(argument));
     expect("AS");
     if (take("TIMESTAMP")) return make(Operator::kToTimestamp, std::move(argument));

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "config/rule/like.h"
 #include "protocol/base/words.h"
@@ -66,6 +67,25 @@ constexpr CaseTable make_case_table(LetterCase wanted) {
 constexpr CaseTable kToLowerCase = make_case_table(LetterCase::kLower);
 constexpr CaseTable kToUpperCase = make_case_table(LetterCase::kUpper);
 
+// Reads Z, +01:30, +0130 or +01. Ruby and Git write a space before it.
+std::optional<std::int64_t> utc_offset_minutes(std::string_view text) {
+  const auto take = [&text](std::string_view start) {
+    const bool is_there = text.starts_with(start);
+    if (is_there) text.remove_prefix(start.size());
+    return is_there;
+  };
+  take(" ");
+  if (text == "Z" || text == "z") return 0;
+  const bool is_west = take("-") || take("\u2212");  // ISO 8601 prefers the real minus sign.
+  if (!is_west && !take("+")) return std::nullopt;
+  const bool has_minutes = text.size() == 4 || (text.size() == 5 && text[2] == ':');
+  if (!has_minutes && text.size() != 2) return std::nullopt;
+  const auto hours = whole_number<std::uint8_t>(text.substr(0, 2));
+  const auto minutes = whole_number<std::uint8_t>(has_minutes ? text.substr(text.size() - 2) : "0");
+  if (!hours || !minutes || *hours > 23 || *minutes > 59) return std::nullopt;
+  return (*hours * 60 + *minutes) * (is_west ? -1 : 1);
+}
+
 }  // namespace
 
 void change_case(std::string_view text, LetterCase wanted, char* out) {
@@ -121,12 +141,9 @@ Value timestamp_in(std::string_view text) {
   if (has_form(".0") && text.size() <= kFractionBytesMax)
     text = {std::from_chars(text.begin(), text.end(), fraction, std::chars_format::fixed).ptr,
             text.end()};
-  if (text.size() == 6 && (has_form("+00:00") || has_form("-00:00"))) {
-    if (pair_at(1) > 23 || pair_at(4) > 59) return {};
-    seconds += std::int64_t{text[0] == '-' ? 60 : -60} * (pair_at(1) * 60 + pair_at(4));
-  } else if (text != "Z" && text != "z") {
-    return {};
-  }
+  const std::optional<std::int64_t> offset = utc_offset_minutes(text);
+  if (!offset) return {};
+  seconds -= *offset * 60;
   return fraction == 0 ? Value::of_integer(seconds)
                        : Value::of_real(static_cast<double>(seconds) + fraction);
 }

@@ -22,7 +22,7 @@ std::size_t count_characters(std::string_view text);
 std::size_t size_of_characters(std::string_view text, std::uint64_t count);
 
 // Reads a date and time of RFC 3339, such as 2026-01-05T10:00:00.5+01:00, as seconds since 1970.
-// Returns NULL for any other text.
+// The offset may also be +0100 or +01, as in ISO 8601. Returns NULL for any other text.
 Value timestamp_in(std::string_view text);
 
 // Reads a decimal number such as 12, -48.31 or +1e6, with optional white space around it. Returns

@@ -59,7 +59,7 @@ struct Value {
   bool is_wide() const {
     return kind == Kind::kReal && std::abs(real) >= 0x1p63 && std::abs(real) < 0x1p114;
   }
-  // REQUIRES: it is an integer, or is_wide().
+  // REQUIRES: it is a whole number of at most 64 bits, or is_wide().
   WideInteger wide() const {
     return integer + (kind == Kind::kReal ? static_cast<WideInteger>(real) : 0);
   }

@@ -17,7 +17,19 @@
 namespace leveret::exchange {
 namespace {
 
+std::string describe_boolean_mismatch(const config::rule::TypeMismatch& mismatch) {
+  const std::string problem = "the rule compared text with a boolean, which never matches; ";
+  if (mismatch.text != nullptr) {
+    return problem + mismatch.text->spelling +
+           " is text in this message, so compare it with text in quotes, such as 'true'";
+  }
+  if (mismatch.other == nullptr) return problem + "TRUE is a boolean, and 'true' in quotes is text";
+  return problem + mismatch.other->spelling +
+         " is a boolean in this message, so compare it with TRUE or FALSE without quotes";
+}
+
 std::string describe_mismatch(const config::rule::TypeMismatch& mismatch) {
+  if (mismatch.is_boolean) return describe_boolean_mismatch(mismatch);
   const std::string problem = "the rule compared text with a number, which never matches";
   if (mismatch.text != nullptr) {
     const std::string& name = mismatch.text->spelling;
@@ -25,8 +37,8 @@ std::string describe_mismatch(const config::rule::TypeMismatch& mismatch) {
            " AS NUMBER)" +
            (mismatch.text->has_each ? ", with = instead of IN before an array" : "");
   }
-  if (mismatch.number == nullptr) return problem + "; convert the text with CAST(... AS NUMBER)";
-  return problem + "; " + mismatch.number->spelling +
+  if (mismatch.other == nullptr) return problem + "; convert the text with CAST(... AS NUMBER)";
+  return problem + "; " + mismatch.other->spelling +
          " is a number in this message, so compare it with a number without quotes";
 }
 

@@ -50,13 +50,22 @@ std::string advice_for(const std::string& rule) {
       protocol::FieldTableBuilder().string("text", "12").int32("n", 12).int32("a.b", 1).take();
   const std::vector<Binding> bindings{{.source = "r"}, RouterRig::binding(0, rule)};
   std::string all;
-  for (const RuleAdvice& advice : advise_on_rules(
-           RouterRig().spec, bindings,
-           {.headers = protocol::FieldTable(headers), .body = R"({"ids": ["1", "2"]})"})) {
+  for (const RuleAdvice& advice :
+       advise_on_rules(RouterRig().spec, bindings,
+                       {.headers = protocol::FieldTable(headers),
+                       .body = R"({"ids": ["1", "2"], "paid": true, "sent": "true"})"})) {
     EXPECT_EQ(advice.binding, &bindings[1]);
     all += advice.text + "\n";
   }
   return all;
+}
+
+TEST(RuleAdvice, SaysWhereTextMetABoolean) {
+  for (const char* rule : {"body.paid = 'true'", "'false' <> body.paid", "body.paid IN ('True')"})
+    EXPECT_NE(advice_for(rule).find("body.paid is a boolean"), std::string::npos) << rule;
+  for (const char* rule : {"body.sent = TRUE", "body.sent", "NOT body.sent"})
+    EXPECT_NE(advice_for(rule).find("such as 'true'"), std::string::npos) << rule;
+  EXPECT_EQ(advice_for("body.paid AND body.paid = TRUE AND body.sent = 'true'"), "");
 }
 
 TEST(RuleAdvice, SaysWhereTextMetANumber) {

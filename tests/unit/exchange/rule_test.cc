@@ -175,6 +175,39 @@ TEST(Rule, TextsTimesAndAddresses) {
     EXPECT_TRUE(error_of(rule).starts_with("column ")) << rule;
 }
 
+TEST(Rule, TimesHaveTheOffsetsOfIso8601) {
+  const std::string rule = "CAST(body AS TIMESTAMP) = '2026-03-01T10:00:00Z'";
+  const std::string day = "2026-03-01T";
+  for (const char* time : {"10:00:00+0000", "10:00:00+00", "10:00:00-00", "15:30:00.000+0530",
+                           "02:00:00-08", "06:30:00-0330", "11:00:00 +0100", "09:00:00\u221201:00"})
+    EXPECT_EQ(truth(rule, day + time), "true") << time;
+  for (const char* offset : {"", " ", "+", "+0", "+000", "+00:", "+00:0", "+00000", "+24", "+0060",
+                             "+-0", "0000", "+00Z"})
+    EXPECT_EQ(truth(rule, day + "10:00:00" + offset), "unknown") << offset;
+}
+
+TEST(Rule, MasksTestAll64Bits) {
+  expect_all("true", "\x85\x01\x01\x01\x01\x01\x01\x01",
+             {"UNPACK(body, 0, 'B') & 0x04 = 4", "0 = UNPACK(body, 0, 'B') & 2",
+              "UNPACK(body, 0, 'b') & 0X80 = 0x80",
+              "UNPACK(body, 0, '>Q') & 0x8000000000000003 = 0x8000000000000001",
+              "UNPACK(body, 0, '>q') & 0xffffffffffffffff = 0x8501010101010101",
+              "UNPACK(body, 0x1, 'B') & 3 IN (0x1, 2)", "7 & 1 + 1 = 2", "7 & 6 & 3 = 2",
+              "0x1E+1 = 31", "-0x10 = -16", "6.0 & 4 = 4", "6.5 & 4 IS NULL", "1e300 & 1 IS NULL",
+              "missing & 0 IS NULL"});
+  expect_all("true", "[1, 6]", {"body[*] & 4 = 4", "ANY(body AS i, i & 2 <> 0 AND i > 5)"});
+  for (const char* rule :
+       {"a & 4", "a & 'x' = 1", "a = 1 & b = 2", "a = 0x", "a = 0xG", "a = 0x1.8",
+        "a = 0x10000000000000000", "jms:a & 4 = 4", "amqp-sql:a & 4 = 4", "amqp-sql:a = 0x4"})
+    EXPECT_TRUE(error_of(rule).starts_with("column ")) << rule;
+}
+
+TEST(Rule, AFloatOfFourBytesEqualsTheNumberThatWasPacked) {
+  for (const std::string test : {"= 21.1", "= 21.100000381469727", "<= 21.1", "IN (1, 21.1)",
+                                 "BETWEEN 20 AND 21.1", "<> 21.10001", "< 1e300"})
+    EXPECT_EQ(truth("UNPACK(body, 0, '>f') " + test, "\x41\xA8\xCC\xCD"), "true") << test;
+}
+
 TEST(Rule, LargeIntegersAreExact) {
   expect_all(
       "true", "[18446744073709551001, -9223372036854775809, 894901234567890123456789 ]",
