@@ -10,16 +10,14 @@
 namespace leveret::exchange {
 namespace {
 
-// Names from Python, Java and browsers, each with the one that iconv knows.
+// Names from Python and Java, each with the one that iconv knows.
 constexpr auto kCharsetAliases = std::to_array<std::pair<std::string_view, std::string_view>>(
     {{"latin-1", "latin1"},
      {"shiftjis", "sjis"},
      {"s_jis", "sjis"},
-     {"x-sjis", "sjis"},
      {"shift_jis_2004", "shift_jisx0213"},
      {"shift_jis-2004", "shift_jisx0213"},
-     {"x-sjis_0213", "shift_jisx0213"},
-     {"x-johab", "johab"},
+     {"sjis_0213", "shift_jisx0213"},
      {"ms1361", "johab"}});
 
 void restore_ascii(std::string_view character, char ascii, std::string* text) {
@@ -45,6 +43,7 @@ bool CharsetDecoder::decode(std::string_view text, std::string_view charset,
   // iconv would assume the machine's byte order. JSON begins with ASCII, which shows the real one.
   if (name == "utf-16" || name == "utf16" || name == "utf-32" || name == "utf32")
     name += is_big_endian ? "be" : "le";
+  if (name.starts_with("x-")) name.erase(0, 2);  // Java's prefix for unregistered names
   for (const auto& [alias, known] : kCharsetAliases) {
     if (name == alias) name = known;
   }

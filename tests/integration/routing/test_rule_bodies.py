@@ -53,9 +53,9 @@ def test_routers_bindings_and_consumers_read_the_same_forms(channel, name, form)
                                      "shift_jis_2004", "johab", "cp1361", "euc-jp", "iso-2022-jp", "big5", "gbk"])
 def test_escapes_work_in_east_asian_charsets(channel, name, charset):
     exchange = channel.exchange(name("e"), "fanout")
-    # In Shift_JIS, the second byte of this character is that of a backslash.
-    channel.bind(channel.queue(exchange), exchange, arguments={"x-rule": "body.text = '表\"~\\é'"})
-    body = b'{"text": "' + "表".encode(charset) + rb'\"~\\\u00e9"}'
+    # In Shift_JIS, the second character ends with the byte of a backslash.
+    channel.bind(channel.queue(exchange), exchange, arguments={"x-rule": "body.text = '日表\"~\\é'"})
+    body = b'{"text": "' + "日表".encode(charset) + rb'\"~\\\u00e9"}'
     channel.publish(exchange, "", body, content_type=f"application/json; charset={charset}")
     assert [it.body for it in channel.empty(exchange)] == [body]
 
