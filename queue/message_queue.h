@@ -4,6 +4,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -187,7 +188,7 @@ class MessageQueue {
   std::size_t levels() const { return parts_.ready.levels(); }
   // What of the page could be read, by seq. What is missing is lost: it counts as settled.
   void page_loaded(PageNumber number, std::vector<LoadedMessage> messages, MonotonicMs now,
-                   Effects* effects);
+                   Effects* effects, std::string_view because = "a file on the disk is corrupt");
 
   std::uint64_t last_seq() const { return parts_.last_seq; }
 

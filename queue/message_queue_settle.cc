@@ -260,12 +260,11 @@ void MessageQueue::restore(RestoredQueue restored, Effects* effects) {
 }
 
 void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> messages,
-                               MonotonicMs now, Effects* effects) {
+                               MonotonicMs now, Effects* effects, std::string_view because) {
   const std::uint64_t ready_before = parts_.ready.size();
   const auto loaded = parts_.paged.page_loaded(number, std::move(messages), now,
                                                parts_.deduplication.get(), effects);
-  departures_.count_discard(
-      {.count = ready_before - parts_.ready.size(), .because = "a file on the disk is corrupt"});
+  departures_.count_discard({.count = ready_before - parts_.ready.size(), .because = because});
   // A message that the disk has lost must not block its group.
   if (parts_.selection && parts_.ready.size() < ready_before) parts_.selection->sweep();
   if (loaded != PagedMessages::Loaded::kInVain) expire(now, effects);

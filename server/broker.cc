@@ -155,6 +155,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
     add_parts(loops_.at(i), *store_, gather_usage, node_name(settings),
               /*is_clustered=*/replication_.controls.lease_until != nullptr);
     queues_of(loops_.at(i)).set_loss_register(losses);
+    queues_of(loops_.at(i)).read_errors().on_lasting(replication_.controls.fetch_again);
     if (const auto* lease = replication_.controls.lease_until)
       queues_of(loops_.at(i)).set_lease(*lease);
   }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <fstream>
+#include <limits>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -28,6 +30,17 @@ std::uintmax_t log_size(const std::string& path) {
   std::error_code ignored;
   const std::uintmax_t size = std::filesystem::file_size(path + "-wal", ignored);
   return ignored ? 0 : size;
+}
+
+// SQLite reports a failed read as corruption.
+void require_readable(const std::string& path) {
+  std::error_code error;
+  if (!std::filesystem::exists(path, error) && !error) return;
+  if (std::ifstream(path, std::ios::binary).ignore(std::numeric_limits<std::streamsize>::max()))
+    return;
+  throw DatabaseError(path +
+                      ": cannot be read; check the disk and start again, or give up the "
+                      "unreadable data with `leveret --repair`");
 }
 
 class Recovery {
@@ -60,7 +73,13 @@ class Recovery {
     return result;
   }
 
-  Recovered run() {
+  Recovered run(bool is_repair) {
+    if (!is_repair && newest_sound() == nullptr) {
+      for (const Copy& copy : copies_) {
+        require_readable(copy.path);
+        require_readable(copy.path + "-wal");
+      }
+    }
     const Copy* best = choose();
     const bool old_version = result_.meta.version < version_;
     if (old_version) migrate();
@@ -287,8 +306,8 @@ class Recovery {
 }  // namespace
 
 Recovered recover_copies(const std::string& directory, std::span<const Migration> migrations,
-                         DatabaseFiles& files) {
-  return Recovery(directory, migrations, files).run();
+                         DatabaseFiles& files, bool is_repair) {
+  return Recovery(directory, migrations, files).run(is_repair);
 }
 
 CopiesCheck check_copies(const std::string& directory, std::span<const Migration> migrations) {

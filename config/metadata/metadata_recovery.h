@@ -25,9 +25,9 @@ struct Recovered {
 // every good row of both, brought to the newest version. Damaged files are set aside as
 // NAME.damaged-N, files of an earlier version as NAME.version-V-N. An interruption at any point
 // loses nothing. Throws DatabaseError if a copy is of a later version, or cannot be used for a
-// reason other than damage.
+// reason other than damage. Only a repair salvages files that have read errors.
 Recovered recover_copies(const std::string& directory, std::span<const Migration> migrations,
-                         DatabaseFiles& files = DatabaseFiles::direct());
+                         DatabaseFiles& files = DatabaseFiles::direct(), bool is_repair = false);
 
 struct CopiesCheck {
   struct Problem {

@@ -31,16 +31,18 @@ void PageSurvey::read_next(Effects* effects) {
 }
 
 bool PageSurvey::read_unknown_values(Deduplication& deduplication) {
+  bool is_complete = true;
   for (const auto& [number, page] : table_.pages) {
     if (!page->values_unknown) continue;
     const auto messages = reader_ == nullptr ? std::nullopt : reader_->read_now(page->location);
-    if (!messages) return false;
+    is_complete &= messages.has_value();
+    if (!messages) continue;
     for (const LoadedMessage& loaded : *messages) {
       if (page->alive.contains(loaded.seq.value)) deduplication.add(*loaded.message, loaded.seq);
     }
     page->values_unknown = false;
   }
-  return true;
+  return is_complete;
 }
 
 }  // namespace leveret::queue

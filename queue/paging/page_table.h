@@ -39,7 +39,7 @@ struct LoadedMessage {
 class PageReader {
  public:
   virtual ~PageReader() = default;
-  // Returns the readable messages, or nothing if the file cannot be opened at the moment.
+  // Returns the readable messages, or nothing if the file cannot be read at the moment.
   virtual std::optional<std::vector<LoadedMessage>> read_now(const PageLocation& where) = 0;
 };
 

@@ -403,6 +403,27 @@ void PagedMessages::purge(Deduplication* deduplication, Effects* effects) {
   expiry_.forget_soon();
 }
 
+void PagedMessages::purge_page_up_to(PageNumber number, MessageSeq last,
+                                     Deduplication* deduplication, Effects* effects) {
+  Page& page = *table_.find(number);
+  const SeqSet alive = page.alive.trimmed();
+  if (alive.last() <= last.value) return settle_page(page, deduplication, effects);
+  alive.for_each([&](std::uint64_t seq) {
+    if (seq > last.value) return;
+    ready_.forget_in_page(page.level, 1, page.body_bytes);
+    --table_.count;
+    table_.body_bytes -= page.body_bytes;
+    --page.count;
+    page.forget_bytes();
+    page.alive.erase(seq);
+    if (deduplication != nullptr) deduplication->remove(MessageSeq(seq));
+    if (!page.appended.contains(seq)) return;
+    Effect& effect = effects->emplace_back();
+    effect.kind = Effect::Kind::kSettle;
+    effect.seq = MessageSeq(seq);
+  });
+}
+
 const Page* PagedMessages::page_behind(std::size_t level, MessageSeq after) const {
   for (const PageNumber number : ready_.pages(level)) {
     const Page* page = find_page(number);
@@ -444,9 +465,10 @@ std::optional<Entry> PagedMessages::take_expired(MessageSeq seq, Effects* effect
   // It may have gone otherwise: with its page, or since that is in memory again.
   Page* page = page_of(*entry);
   if (page == nullptr || page->resident || !page->alive.contains(seq.value)) return std::nullopt;
-  ready_.forget_in_page(page->level, 1, entry->message->body_size());
+  const std::uint64_t counted_bytes = page->unmeasured ? 0 : entry->message->body_size();
+  ready_.forget_in_page(page->level, 1, counted_bytes);
   --table_.count;
-  table_.body_bytes -= entry->message->body_size();
+  table_.body_bytes -= counted_bytes;
   if (settings_.keeps_dead_letters()) {
     // The page is not in memory, and nothing in it may be.
     if (entry->appended) {

@@ -109,6 +109,10 @@ class PagedMessages {
   void purge_page(PageNumber number, Deduplication* deduplication, Effects* effects) {
     settle_page(*table_.pages.at(number), deduplication, effects);
   }
+  // The same for its messages up to `last`. The size of the others is unknown until they are read.
+  // REQUIRES: it is stored, and not resident.
+  void purge_page_up_to(PageNumber number, MessageSeq last, Deduplication* deduplication,
+                        Effects* effects);
   // Where pages were that nobody needs any more; for kPageGone.
   std::vector<PageLocation> take_gone_pages() { return std::exchange(gone_pages_, {}); }
 

@@ -63,7 +63,16 @@ void Purge::drop_pages(std::uint64_t spared_bytes, Effects* effects) {
     spared_bytes -=
         std::min(spared_bytes, page.body_bytes + page.header_bytes + page.count * kStoredOverhead);
   }
-  const std::uint64_t dropped = ready_before - parts_.ready.size();
+  count_unread(ready_before - parts_.ready.size());
+}
+
+void Purge::drop_unreadable(PageNumber page, Effects* effects) {
+  const std::uint64_t ready_before = parts_.ready.size();
+  parts_.paged.purge_page_up_to(page, last_, parts_.deduplication.get(), effects);
+  count_unread(ready_before - parts_.ready.size());
+}
+
+void Purge::count_unread(std::uint64_t dropped) {
   departures_.count_discard({reason_, dropped});
   count_ += dropped;
   if (parts_.selection && dropped > 0) parts_.selection->sweep();

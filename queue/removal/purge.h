@@ -24,6 +24,8 @@ class Purge {
   State drop_some(std::uint64_t bytes, Effects* effects);
   // Drops pages without reading them, but not the newest ones that hold `spared_bytes`.
   void drop_pages(std::uint64_t spared_bytes, Effects* effects);
+  // Drops its messages in a page that cannot be read. REQUIRES: the page is only on the disk.
+  void drop_unreadable(PageNumber page, Effects* effects);
   // Drops the unacked messages and the kept dead letters, ahead of the queue's deletion.
   // `with_held`: also those that HeldDeaths::flush() has left.
   void drop_unsettled(Effects* effects, bool with_held = false);
@@ -31,10 +33,12 @@ class Purge {
   void extend() { last_ = MessageSeq(parts_.last_seq); }
 
   DiscardReason reason() const { return reason_; }
-  // The ready messages that drop_some() and drop_pages() have dropped.
+  // The ready messages that were dropped in steps.
   std::uint64_t count() const { return count_; }
 
  private:
+  void count_unread(std::uint64_t dropped);
+
   QueueParts& parts_;
   Departures& departures_;
   DiscardReason reason_;

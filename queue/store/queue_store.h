@@ -62,8 +62,10 @@ class QueueStore {
   void settle_elsewhere(Key key, MessageSeq seq) { add_run(key, seq.value, 1, &settles_ahead_); }
   void mark(Key key, const Effect& effect);
   void page_out(Key key, PageNumber page) { pages_.page_out(key, page); }
-  void page_in(Key key, PageNumber page, const PageJobs::Claim& claim = nullptr) {
-    pages_.page_in(key, page, claim);
+  void page_in(Key key, PageNumber page, const OnReadOutcome& then,
+               const PageJobs::Claim& claim = nullptr,
+               IfUnreadable if_unreadable = IfUnreadable::kWait) {
+    pages_.page_in(key, page, then, claim, if_unreadable);
   }
   void read_page(Key key, const PageLocation& where, const PageJobs::OnRead& then) {
     pages_.read_page(key, where, then);

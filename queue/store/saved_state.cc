@@ -23,6 +23,7 @@ struct Piece {
 struct Copies {
   std::map<std::uint64_t, Piece> pieces;
   std::uint32_t files = 0;
+  DiskFailure read_error;
 };
 
 DiskFailure write_copy(Disk& disk, const FileName& name, RecordBatch& batch) {
@@ -36,9 +37,11 @@ DiskFailure write_copy(Disk& disk, const FileName& name, RecordBatch& batch) {
 void read_copy(Disk& disk, const FileName& name, Copies* copies, LoadedState* loaded,
                const std::function<void(const Damage&)>& on_damage) {
   auto file = disk.open(name.text(), Disk::OpenMode::kRead);
-  if (!file) return on_damage({name.text(), 0, 0, file.error().what});
-  const auto size = (*file)->size();
-  if (!size) return on_damage({name.text(), 0, 0, size.error().what});
+  const auto size = file ? (*file)->size() : file.error();
+  if (!size) {
+    copies->read_error = size.error();
+    return on_damage({name.text(), 0, 0, size.error().what});
+  }
   ++copies->files;
   RecordReader reader(**file, name, 0, *size, on_damage);
   while (const auto record = reader.next()) {
@@ -50,6 +53,7 @@ void read_copy(Disk& disk, const FileName& name, Copies* copies, LoadedState* lo
     }
     copies->pieces.try_emplace(record->offset, Piece{record->type, std::string(record->payload)});
   }
+  if (reader.read_failure()) copies->read_error = reader.read_failure();
   if (reader.tail_bytes() > 0) {
     on_damage({name.text(), reader.sound_end(), reader.tail_bytes(),
                reader.read_failure() ? reader.read_failure()->what : "checksum does not match"});
@@ -142,10 +146,13 @@ LoadedState load_state(Disk& disk, const std::vector<FileName>& files,
   LoadedState loaded;
   if (!by_number.empty()) loaded.newest = by_number.begin()->first;
   // An older one that nobody can open could not be removed either.
-  std::erase_if(by_number, [&disk, &loaded](const auto& pair) {
+  DiskFailure of_older;
+  std::erase_if(by_number, [&](const auto& pair) {
     return pair.first != loaded.newest &&
-           std::none_of(pair.second.begin(), pair.second.end(), [&disk](const FileName& name) {
-             return disk.open(name.text(), Disk::OpenMode::kRead).has_value();
+           std::none_of(pair.second.begin(), pair.second.end(), [&](const FileName& name) {
+             const auto file = disk.open(name.text(), Disk::OpenMode::kRead);
+             if (!file) of_older = file.error();
+             return file.has_value();
            });
   });
   bool newer_damaged = false;
@@ -162,6 +169,8 @@ LoadedState load_state(Disk& disk, const std::vector<FileName>& files,
     SavedState state;
     state.number = pair->first;
     const bool sound = interpret(copies.pieces, &state);
+    if (!(complete && sound) && !loaded.read_error)
+      loaded.read_error = copies.read_error ? copies.read_error : of_older;
     // A crash while it was written leaves an older one behind it; only the newest may be like that.
     if (!(complete && sound) && std::next(pair) != by_number.end()) {
       newer_damaged |= complete;

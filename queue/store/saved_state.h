@@ -47,6 +47,8 @@ struct LoadedState {
   bool damaged = false;
   // One of the copies is not there or not whole: it is time for a new state.
   bool incomplete = false;
+  // An error without which a newer or more complete state might have been found.
+  DiskFailure read_error;
   // A file was written by a newer version: its number, and the file.
   std::optional<std::uint32_t> newer_version;
   std::string newer_file;

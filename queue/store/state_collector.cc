@@ -26,7 +26,7 @@ Page page_to_save(const Page& page, QueueKey key, const HeldRecords& held) {
   saved.location = page.location;
   saved.returns = page.returns;
   saved.alive = page.alive.common(page.appended);
-  bool is_exact = true;
+  bool is_exact = !page.unmeasured;
   const auto erase_held = [&](std::uint64_t first, std::uint64_t count) {
     for (const std::uint64_t seq : held.held_seqs({key, first}, count)) {
       if (saved.alive.erase(seq)) is_exact = false;

@@ -106,7 +106,13 @@ void Store::visit_restored(StoreId id, const std::function<void(Entry&)>& visit)
   for (const Page& page : at->second.pages) {
     if (page.resident) continue;
     // The worker does not touch the segments before the loops run.
-    for (PageMessage& read : segments_.read(id, page.location, options_.on_damage)) {
+    PageRead found = segments_.try_read(id, page.location, options_.on_damage);
+    if (found.error) {
+      if (const auto& tell = options_.recovery.on_flaw)
+        tell({found.error->file, 0, 0, found.error->what});
+      throw StoreError(unreadable_at_start(*found.error));
+    }
+    for (PageMessage& read : found.messages) {
       if (!page.alive.contains(read.seq.value)) continue;
       Entry entry{.seq = read.seq,
                   .message = std::move(read.message),

@@ -69,7 +69,7 @@ class Store {
   RestoredQueue take_restored(StoreId id);
   // Shows each message of a queue that is not taken yet, in no particular order. Blocks while it
   // reads pages. `visit` may replace the message of an entry that is in no page.
-  // REQUIRES: no loop runs yet.
+  // Throws StoreError after a read error. REQUIRES: no loop runs yet.
   void visit_restored(StoreId id, const std::function<void(Entry&)>& visit);
   // The queues that have messages and are not taken yet, each with the x-max-priority that its
   // pages need; 0: none.

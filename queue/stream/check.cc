@@ -52,7 +52,7 @@ DiskFailure repair_segment(Disk& disk, const Segment& segment, Offset begin, std
 }  // namespace
 
 DiskFailure verify_streams(Disk& disk, store::Verification* found) {
-  const auto survey = survey_streams(disk, /*mend=*/false);
+  const auto survey = survey_streams(disk, /*mend=*/false, Unreadable::kIsDamage);
   if (!survey) return survey.error();
   found->damages.insert(found->damages.end(), survey->damages.begin(), survey->damages.end());
   auto& files = found->files[static_cast<std::size_t>(store::FileUse::kSegment)];
@@ -72,7 +72,7 @@ DiskFailure verify_streams(Disk& disk, store::Verification* found) {
 
 DiskFailure repair_streams(Disk& disk, const store::Verification& found,
                            const std::function<std::uint64_t()>& random) {
-  const auto survey = survey_streams(disk, /*mend=*/true);
+  const auto survey = survey_streams(disk, /*mend=*/true, Unreadable::kIsDamage);
   if (!survey) return survey.error();
   const std::set<std::string> damaged = found.damaged_files();
   for (const auto& [id, stream] : survey->streams) {

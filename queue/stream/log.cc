@@ -181,33 +181,69 @@ const Segment* Log::segment_for(const Wanted& wanted) const {
 }
 
 bool Log::may_read(const Wanted& wanted, const void* cookie) const {
+  for (const auto& [begin, gap] : unreadable_) {
+    if (gap.contains(wanted.offset)) return false;
+  }
   const Segment& segment = *segment_for(wanted);
   return segment.bytes <= segment.messages * kChunkBytes || shared_.has_memory(cookie);
 }
 
 void Log::read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then) {
+  read_segment(wanted, [this, then, offset = wanted.offset](const auto& found, const Gap& gap) {
+    if (found) return then(&*found);
+    if (unreadable_.try_emplace(offset, gap).second)
+      on_unreadable_(offset, {found.error(), gap.end - gap.begin});
+    then(nullptr);
+  });
+}
+
+void Log::read_again(Offset gap_begin, store::IfUnreadable if_unreadable,
+                     const store::OnReadOutcome& then) {
+  const auto pending = rereads_.insert(rereads_.end(), then);
+  const auto judge = [=, this](const DiskResult<ChunksRead>& found, const Gap& gap) {
+    rereads_.erase(pending);
+    if (unreadable_.erase(gap_begin) == 0 || found) return then({});
+    if (if_unreadable == store::IfUnreadable::kSkip && !found.error().used_up()) {
+      skipped_.push_back(gap);
+      return then({.messages = gap.end - gap.begin});
+    }
+    unreadable_[gap_begin] = gap;
+    then({found.error(), gap.end - gap.begin});
+  };
+  if (destroyed_ || segment_for({gap_begin}) == nullptr) return judge(ChunksRead(), {});
+  read_segment({gap_begin}, judge);
+}
+
+void Log::read_segment(const Wanted& wanted,
+                       const std::function<void(const DiskResult<ChunksRead>&, const Gap&)>& then) {
   constexpr MonotonicMs kKeepCachedMs = 10'000;
   keep_cached_until_ = shared_.clock.now_ms() + kKeepCachedMs;
   const Segment segment = *segment_for(wanted);
   const auto claim = std::make_shared<MemoryClaim>(MemoryPool::kBudget,
                                                    2 * segment.bytes / (segment.messages + 1));
+  const auto gap = std::make_shared<Gap>();
   run_on(
       shared_.store.reader,
-      [&disk = shared_.store.disk, segment, wanted] { return read_chunks(disk, segment, wanted); },
-      [this, wanted, then, claim, segment](const DiskResult<ChunksRead>& found) {
+      [&disk = shared_.store.disk, segment, wanted, gap] {
+        return read_chunks(disk, segment, wanted, Unreadable::kIsError, gap.get());
+      },
+      [this, wanted, then, claim, gap, segment](const DiskResult<ChunksRead>& found) {
+        const auto continue_at = [&then](Offset from) { then(ChunksRead{{}, from, {}}, {}); };
         // Retention or compaction may have removed or shortened the file during the read.
         if (const Segment* now = segment_for(wanted);
-            now == nullptr || now->salt != segment.salt || now->bytes < segment.bytes) {
-          const ChunksRead nothing;
-          return then(&nothing);
+            now == nullptr || now->salt != segment.salt || now->bytes < segment.bytes)
+          return continue_at(0);
+        if (found) {
+          report(found->damages);
+          for (const ChunkRef& chunk : found->chunks) shared_.cache.add(id_, chunk, shared_.budget);
+          return then(found, {});
         }
-        if (!found) {
-          shared_.store.options.on_disk_trouble(found.error().what);
-          return then(nullptr);
+        if (wanted.offset < gap->begin) return continue_at(gap->begin);
+        for (const Gap& skipped : skipped_) {
+          if (skipped.contains(wanted.offset)) return continue_at(std::min(skipped.end, gap->end));
+          if (skipped.begin > wanted.offset) gap->end = std::min(gap->end, skipped.begin);
         }
-        report(found->damages);
-        for (const ChunkRef& chunk : found->chunks) shared_.cache.add(id_, chunk, shared_.budget);
-        then(&*found);
+        then(found, {wanted.offset, gap->end});
       });
 }
 
@@ -234,6 +270,7 @@ void Log::destroy() {
   }
   shared_.cache.forget(id_);
   destroyed_ = true;
+  for (const auto& then : rereads_) shared_.post([then] { then({}); });
 }
 
 }  // namespace leveret::queue::stream

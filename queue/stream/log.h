@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +14,7 @@
 
 #include "config/model/arguments.h"
 #include "protocol/base/clock.h"
+#include "queue/store/read_outcome.h"
 #include "queue/stream/chunk_cache.h"
 #include "queue/stream/compaction.h"
 #include "queue/stream/split.h"
@@ -56,7 +59,8 @@ class Log : public std::enable_shared_from_this<Log> {
   void commit(Offset end);
   // Consumers that keep up are served from memory, so the kernel need not cache what they have had.
   void set_has_consumers(bool any) { has_consumers_ = any; }
-  // Whether there is memory for read(). REQUIRES: segment_for() finds a segment.
+  // Whether there is memory for read(), and it is not known to fail. REQUIRES: segment_for() finds
+  // a segment.
   bool may_read(const Wanted& wanted, const void* cookie) const;
   // Whether the caller should stop appending until the disk has caught up. If this is true after
   // append(), a write and its on_stored() follow the commit without waiting for a tick.
@@ -80,6 +84,15 @@ class Log : public std::enable_shared_from_this<Log> {
   // failed, and the caller may try again later.
   // REQUIRES: segment_for(wanted) is not null.
   void read(const Wanted& wanted, const std::function<void(const ChunksRead*)>& then);
+  // `call` hears of each new gap that a read error leaves, with its first offset. Readers wait
+  // there until read_again() succeeds.
+  void on_unreadable(std::function<void(Offset, const store::ReadOutcome&)> call) {
+    on_unreadable_ = std::move(call);
+  }
+  // After a skip, readers pass the gap whenever they cannot read it. The file does not change.
+  // then() also runs if the stream is deleted first.
+  void read_again(Offset gap_begin, store::IfUnreadable if_unreadable,
+                  const store::OnReadOutcome& then);
 
   const config::QueueSettings& settings() const { return settings_; }
   // Deletes whole files at once. The next ticks split a large file that the limits divide.
@@ -114,6 +127,9 @@ class Log : public std::enable_shared_from_this<Log> {
     });
   }
 
+  // As read(), with the error.
+  void read_segment(const Wanted& wanted,
+                    const std::function<void(const DiskResult<ChunksRead>&, const Gap&)>& then);
   void open_chunk();
   void close_chunk();
   // Whether the open chunk should be written although it is not full.
@@ -198,6 +214,11 @@ class Log : public std::enable_shared_from_this<Log> {
   // The generation of the last compaction pass, even if that pass failed.
   std::uint32_t generation_ = 0;
   std::pair<std::string, std::uint64_t> last_damage_;
+  std::map<Offset, Gap> unreadable_;         // by the offset that on_unreadable_ was given
+  std::list<store::OnReadOutcome> rereads_;  // the callbacks of read_again() that have not run
+  std::vector<Gap> skipped_;
+  std::function<void(Offset, const store::ReadOutcome&)> on_unreadable_ = [](Offset, const auto&) {
+  };
   bool destroyed_ = false;
 };
 

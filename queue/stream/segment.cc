@@ -1,5 +1,6 @@
 #include "queue/stream/segment.h"
 
+#include <algorithm>
 #include <array>
 #include <cinttypes>
 #include <cstddef>
@@ -21,17 +22,21 @@ DiskResult<std::unique_ptr<store::File>> open_or_create(Disk& disk, const std::s
   return disk.open(name, Disk::OpenMode::kCreate);
 }
 
-// Returns the range of bytes to read, with the frontier at its end.
-IndexEntry choose_read_range(Index index, const Segment& segment, const Wanted& wanted) {
+// Returns the range of bytes to read, with the frontier at its end. Advances *begin to its first
+// offset.
+IndexEntry choose_read_range(Index index, const Segment& segment, const Wanted& wanted,
+                             Offset* begin) {
   auto [before, number] =
       index.last_where([&wanted](const IndexEntry& it) { return wanted.is_beyond(it.frontier); });
   IndexEntry range{before.to, before.to, 0, before.frontier};
+  *begin = std::max(*begin, before.frontier.end);
   for (; number < index.size(); ++number) {
     const std::optional<IndexEntry> entry = index.at(number);
     if (!entry) continue;
     const bool useless = entry->from == range.to && !entry->filter.may_have_any(wanted.filter);
     if (range.from < range.to && (useless || entry->to - range.from > kReadBytes)) return range;
     range = {useless ? entry->to : range.from, entry->to, 0, entry->frontier};
+    if (useless) *begin = entry->frontier.end;
   }
   return {range.from, segment.bytes, 0, segment.frontier};
 }
@@ -172,17 +177,29 @@ DiskFailure remove_segments(Disk& disk, const std::vector<Segment>& segments) {
 }
 
 DiskResult<ChunksRead> read_chunks(Disk& disk, const Segment& segment, const Wanted& wanted,
-                                   Unreadable unreadable) {
+                                   Unreadable unreadable, Gap* gap) {
+  constexpr std::uint64_t kUnreadableBlocksMax = 16;
+  Gap unread{segment.begin, segment.frontier.end};
+  const auto fail = [&](const store::DiskError& error) {
+    if (gap != nullptr) *gap = unread;
+    return error;
+  };
   const auto file = disk.open(segment.log_file(), Disk::OpenMode::kRead);
-  if (!file) return file.error();
+  if (!file) return fail(file.error());
   auto index = disk.open(segment.file(".index"), Disk::OpenMode::kRead);
-  const IndexEntry range = choose_read_range(
-      {index ? std::move(*index) : nullptr, segment.salt, segment.chunks}, segment, wanted);
+  const IndexEntry range =
+      choose_read_range({index ? std::move(*index) : nullptr, segment.salt, segment.chunks},
+                        segment, wanted, &unread.begin);
+  unread.end = range.frontier.end;
   ChunksRead result;
   const auto note = [&](const Damage& it) {
     result.damages.push_back({segment.log_file(), it.offset, it.bytes, it.what});
   };
   store::RecordReader records(**file, segment.record_salt(), range.from, range.to, note);
+  if (unreadable == Unreadable::kIsError) records.give_up_after(kUnreadableBlocksMax);
+  const auto has_failed = [&] {
+    return records.read_failure() && unreadable == Unreadable::kIsError;
+  };
   for (std::uint64_t bytes = 0; bytes < kReadBytes && records.sound_end() < range.to;) {
     const auto record = records.next();
     if (!record) {
@@ -191,11 +208,19 @@ DiskResult<ChunksRead> read_chunks(Disk& disk, const Segment& segment, const Wan
       break;
     }
     const ChunkRef chunk = Chunk::parse(record->payload);
-    if (!chunk || wanted.is_beyond(chunk->frontier)) continue;
+    if (!chunk) continue;
+    const bool is_wanted = !wanted.is_beyond(chunk->frontier);
+    if (is_wanted && has_failed() && chunk->begin > std::max(unread.begin, wanted.offset)) {
+      unread.end = chunk->begin;
+      break;
+    }
+    unread.begin = chunk->frontier.end;
+    if (!is_wanted) continue;
     result.chunks.push_back(chunk);
     bytes += record->payload.size();
   }
-  if (records.read_failure() && unreadable == Unreadable::kIsError) return *records.read_failure();
+  if (has_failed() && result.chunks.empty()) return fail(*records.read_failure());
+  if (has_failed()) result.damages.clear();
   result.from = result.chunks.empty() ? range.frontier.end : result.chunks.front()->begin;
   return result;
 }

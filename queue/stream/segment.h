@@ -85,9 +85,19 @@ struct ChunksRead {
 // How to treat a read error. The error may be temporary, so only a repair skips the data as damage.
 enum class Unreadable : std::uint8_t { kIsError, kIsDamage };
 
-// Reads the next few hundred KiB that may contain wanted messages.
+// The offsets that a read error hides.
+struct Gap {
+  bool contains(Offset offset) const { return begin <= offset && offset < end; }
+
+  Offset begin = 0;
+  Offset end = 0;
+};
+
+// Reads the next few hundred KiB that may contain wanted messages. It fails only if the first such
+// chunk is unreadable, and then sets *gap, before which no wanted message lies.
 // REQUIRES: !wanted.is_beyond(segment.frontier).
 DiskResult<ChunksRead> read_chunks(Disk& disk, const Segment& segment, const Wanted& wanted,
-                                   Unreadable unreadable = Unreadable::kIsError);
+                                   Unreadable unreadable = Unreadable::kIsError,
+                                   Gap* gap = nullptr);
 
 }  // namespace leveret::queue::stream

@@ -4,12 +4,18 @@
 #include <optional>
 #include <utility>
 
+#include "queue/store/read_outcome.h"
+
 namespace leveret::queue::stream {
 
 StreamStore::StreamStore(Disk& files, store::Worker& writes, store::Worker& reads, Options given)
     : disk(files), writer(writes), reader(reads), options(std::move(given)) {
   auto survey = survey_streams(disk, /*mend=*/true);
-  if (!survey) throw std::runtime_error(survey.error().what);
+  if (!survey) {
+    const store::DiskError error = survey.error();
+    if (options.on_flaw && !error.no_space()) options.on_flaw({error.file, 0, 0, error.what});
+    throw std::runtime_error(store::unreadable_at_start(error));
+  }
   for (const Damage& damage : survey->damages) options.on_damage(damage);
   unclaimed_ = std::move(survey->streams);
   if (!unclaimed_.empty()) last_id_ = unclaimed_.rbegin()->first;
@@ -77,7 +83,7 @@ void StreamStore::remove_stream(std::uint64_t id, std::vector<Segment> segments)
 void StreamStore::find_and_remove(std::set<std::uint64_t> ids) {
   writer.post([this, ids = std::move(ids)] {
     const auto names = disk.list();
-    if (!names) return report(names.error());
+    if (!names) return options.on_disk_trouble(names.error().what);
     std::set<std::string> positions;
     for (const std::uint64_t id : ids) positions.insert(positions_file(id));
     for (const std::string& name : *names) {

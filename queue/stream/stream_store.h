@@ -30,6 +30,8 @@ class StreamStore {
     // Both or neither. They must outlive the store.
     const store::DiskBudget* budget = nullptr;
     store::Reserve* reserve = nullptr;
+    // Hears of the file for which the constructor throws; see RecoveryOptions::on_flaw.
+    std::function<void(const Damage&)> on_flaw = nullptr;
   };
 
   // Reads have their own worker, so that they never wait for a sync. Throws std::runtime_error if

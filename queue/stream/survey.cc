@@ -15,7 +15,8 @@ namespace {
 
 class Surveyor {
  public:
-  Surveyor(Disk& disk, bool mend) : disk_(disk), mend_(mend) {}
+  Surveyor(Disk& disk, bool mend, Unreadable unreadable)
+      : disk_(disk), mend_(mend), unreadable_(unreadable) {}
 
   DiskResult<Survey> run() {
     const auto names = disk_.list();
@@ -47,6 +48,10 @@ class Surveyor {
   }
 
  private:
+  bool ends_survey(const store::DiskError& error) const {
+    return unreadable_ == Unreadable::kIsError || error.shut_out() || error.no_space();
+  }
+
   DiskFailure read_positions(const std::string& name) {
     constexpr std::uint64_t kBytesMax = 16U << 20;
     const std::uint64_t id =
@@ -54,12 +59,15 @@ class Surveyor {
     if (name == positions_file(id) + ".new") left_over_.push_back(name);
     if (name != positions_file(id)) return std::nullopt;
     const auto file = disk_.open(name, Disk::OpenMode::kRead);
-    if (!file && file.error().shut_out()) return file.error();
-    std::string bytes(file ? std::min(size_of(**file), kBytesMax) : 0, '\0');
-    const auto positions =
-        file && (*file)->read_at(0, bytes) ? parse_positions(bytes) : std::nullopt;
+    const auto size = file ? (*file)->size() : file.error();
+    std::string bytes(size ? std::min(*size, kBytesMax) : 0, '\0');
+    const auto got = size ? (*file)->read_at(0, bytes) : size.error();
+    if (!got && ends_survey(got.error())) return got.error();
+    const auto positions = got ? parse_positions(bytes) : std::nullopt;
     survey_.streams[id].positions = positions.value_or(Positions());
-    if (!positions) survey_.damages.push_back({name, 0, bytes.size(), "checksum does not match"});
+    if (!positions)
+      survey_.damages.push_back(
+          {name, 0, bytes.size(), got ? "checksum does not match" : got.error().what});
     return std::nullopt;
   }
 
@@ -84,7 +92,7 @@ class Surveyor {
       const bool is_last = &segment == &found.back();
       DiskFailure error = replaced ? std::nullopt : measure(segment, is_last);
       // The last segment is required, because it records the next offset.
-      if (error && (is_last || error->shut_out() || error->no_space())) return error;
+      if (error && (is_last || ends_survey(*error))) return error;
       if (!error && segment.chunks > 0) {
         if (!kept.empty() && kept.back().frontier.end < segment.begin)
           survey_.damages.push_back({segment.log_file(), 0, 0,
@@ -160,14 +168,15 @@ class Surveyor {
 
   Disk& disk_;
   const bool mend_;
+  const Unreadable unreadable_;
   Survey survey_;
   std::vector<std::string> left_over_;
 };
 
 }  // namespace
 
-DiskResult<Survey> survey_streams(Disk& disk, bool mend) {
-  return Surveyor(disk, mend).run();
+DiskResult<Survey> survey_streams(Disk& disk, bool mend, Unreadable unreadable) {
+  return Surveyor(disk, mend, unreadable).run();
 }
 
 }  // namespace leveret::queue::stream

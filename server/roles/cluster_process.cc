@@ -110,6 +110,8 @@ void ClusterProcess::run() {
     await_successor();
   } catch (const std::exception& error) {
     spdlog::critical("{}", error.what());
+    // The node steps down by itself, and fetches the file as a follower.
+    while (disk->damaged()) ::pause();
   }
   lifecycle_.broker_stopped(exit_code);
   loops_.env().post([this] {
@@ -149,7 +151,8 @@ Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>
            [disk](std::function<void()> done) { return disk->start_sync(std::move(done)); }},
       &database_.emplace(*disk),
       {[this] { return status(); }, std::bind_front(&ClusterProcess::command, this),
-       &node_.lease_until(), std::bind_front(&ClusterProcess::take_snapshot, this)},
+       &node_.lease_until(), std::bind_front(&ClusterProcess::take_snapshot, this),
+       std::bind_front(&ClusterProcess::fetch_again, this)},
       ports,
       &cluster_reload_,
       std::bind_front(&ClusterReload::all_have_read_file, &cluster_reload_),
@@ -233,6 +236,10 @@ void ClusterProcess::hand_over_to_preferred(const std::string& name) {
   };
   Broker* broker = broker_;
   broker->loops().control().post([broker, checked](Loop&) { broker->check_handover(checked); });
+}
+
+void ClusterProcess::fetch_again(const std::string& file) {
+  loops_.env().post([this, file] { node_.give_up_file(file, [this] { begin_handover(""); }); });
 }
 
 void ClusterProcess::on_deposed(const std::string& why) {

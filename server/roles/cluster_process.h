@@ -55,6 +55,7 @@ class ClusterProcess {
   void tick();
   void update_leader();
   void hand_over_to_preferred(const std::string& name);
+  void fetch_again(const std::string& file);  // any thread
   void on_deposed(const std::string& why);
   void on_failed(const std::string& what);
 

@@ -35,7 +35,7 @@ server::Receiver::Taken Clients::deliver(const queue::Effect& delivery) {
 }
 
 void Clients::get(bool no_ack) {
-  const auto answer = [this, no_ack](const std::optional<queue::Got>& got) {
+  const auto answer = [this, no_ack](const std::optional<queue::Got>& got, const auto*) {
     if (!got) return;
     queue::Effect delivery;
     delivery.seq = got->seq;

@@ -7,7 +7,8 @@ void measure_page(Segments& segments, StoreId queue, Page* page, std::uint64_t* 
   *budget -= page->location.total_bytes();
   SeqSet unread = page->alive;
   std::uint64_t bytes = 0;
-  for (const PageMessage& read : segments.read(queue, page->location, [](const Damage&) {})) {
+  for (const PageMessage& read :
+       segments.try_read(queue, page->location, [](const Damage&) {}).messages) {
     if (unread.erase(read.seq.value)) bytes += read.message->body_size();
   }
   if (unread.size() > 0) return;
@@ -20,8 +21,9 @@ void find_unreadable(Segments& segments, StoreId queue, const Page& page,
                      std::set<QueueSeq>* lost) {
   if (page.location.shared.empty() && segments.is_intact(page.location)) return;
   SeqSet unread = page.alive;
-  for (const PageMessage& read : segments.read(queue, page.location, on_damage))
-    unread.erase(read.seq.value);
+  const PageRead found = segments.try_read(queue, page.location, on_damage);
+  if (found.error) return;
+  for (const PageMessage& read : found.messages) unread.erase(read.seq.value);
   unread.for_each([&](std::uint64_t seq) { lost->insert({queue, seq}); });
 }
 

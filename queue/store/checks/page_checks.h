@@ -16,7 +16,7 @@ namespace leveret::queue::store {
 // queue reads it and counts the loss. `budget`: the bytes that may still be read.
 void measure_page(Segments& segments, StoreId queue, Page* page, std::uint64_t* budget);
 
-// Adds the live messages of the page that cannot be read to `lost`.
+// Adds the live messages of the page that are corrupt or missing to `lost`.
 void find_unreadable(Segments& segments, StoreId queue, const Page& page,
                      const std::function<void(const Damage&)>& on_damage, std::set<QueueSeq>* lost);
 

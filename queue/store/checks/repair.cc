@@ -69,6 +69,10 @@ class Repair {
   DiskFailure set_aside();
   // Whether the page needs a file that is damaged or missing, or a journal file.
   bool must_move(const PageLocation& where);
+  // A repair gives up unreadable data only in files that have failed the check before it too.
+  bool is_new(const DiskFailure& error) const {
+    return error && (error->shut_out() || !damaged_files_.contains(error->file));
+  }
   void report(std::uint64_t bytes) {
     done_ += bytes;
     if (progress_) progress_(std::min(done_, total_), total_);
@@ -145,6 +149,10 @@ DiskFailure Repair::read() {
   auto recovered = recover(disk_, segments_, options);
   if (!recovered) return recovered.error();
   const LoadedState loaded = load_state(disk_, files_, [](const Damage&) {});
+  if (loaded.read_error) recovered->read_errors.push_back(*loaded.read_error);
+  for (const DiskError& error : recovered->read_errors) {
+    if (is_new(error)) return error;
+  }
   state_.number = loaded.newest + 1;
   state_.journal_first = recovered->next_journal_file;
   state_.format = recovered->journal_format;
@@ -201,7 +209,9 @@ DiskFailure Repair::write_pages(std::vector<Page*>* pages, const std::vector<Sto
     auto run = std::make_shared<std::vector<Entry>>();
     SeqSet found(page.alive.first(), page.alive.last());
     page.body_bytes = 0;
-    for (PageMessage& message : segments_.read(queues[i], page.location, [](const Damage&) {})) {
+    PageRead read = segments_.salvage(queues[i], page.location, [](const Damage&) {});
+    if (is_new(read.error)) return read.error;
+    for (PageMessage& message : read.messages) {
       if (!page.alive.contains(message.seq.value) || found.contains(message.seq.value)) continue;
       found.insert(message.seq.value);
       page.body_bytes += message.message->body_size();

@@ -24,6 +24,10 @@ bool DiskError::shut_out() const {
   return code == EACCES || code == EPERM || code == EROFS || used_up();
 }
 
+bool DiskError::may_pass() const {
+  return code != 0 && code != ENOENT;
+}
+
 void throw_exception_from_error(const DiskError& error, const boost::source_location&) {
   std::fprintf(stderr, "DiskResult: assertion failed: unchecked error: %s\n", error.what.c_str());
   std::abort();
@@ -32,7 +36,9 @@ void throw_exception_from_error(const DiskError& error, const boost::source_loca
 DiskError disk_error(std::string_view action, std::string_view name, int code) {
   std::string what(action);
   what.append(" ").append(name).append(": ").append(std::strerror(code));
-  return {code, std::move(what)};
+  DiskError error(code, std::move(what));
+  error.file = name;
+  return error;
 }
 
 DiskFailure unless_lost(Disk& disk, const std::string& name, DiskFailure error) {

@@ -26,6 +26,7 @@ struct DiskError {
 
   int code = 0;
   std::string what;
+  std::string file;  // empty if the error is not that of an operation
 
   // The disk is full, a quota is used up, or a file would be larger than this process may write.
   bool disk_full() const;
@@ -36,6 +37,9 @@ struct DiskError {
   bool used_up() const;
   // This process may not open the file, or cannot at the moment: what it holds may be sound.
   bool shut_out() const;
+  // For a failed read: the data may be intact. Otherwise the file is missing, or the code is 0
+  // because the data was read and is wrong.
+  bool may_pass() const;
 };
 
 DiskError disk_error(std::string_view action, std::string_view name, int code);

@@ -275,7 +275,9 @@ class PosixDisk final : public Disk {
   bool is_file(const dirent& entry) const {
     if (entry.d_type != DT_UNKNOWN) return entry.d_type == DT_REG;
     struct stat now {};
-    return ::fstatat(fd(), entry.d_name, &now, AT_SYMLINK_NOFOLLOW) == 0 && S_ISREG(now.st_mode);
+    // A file that is left out would count as missing.
+    if (::fstatat(fd(), entry.d_name, &now, AT_SYMLINK_NOFOLLOW) != 0) return errno != ENOENT;
+    return S_ISREG(now.st_mode);
   }
 
   const Descriptor directory_;

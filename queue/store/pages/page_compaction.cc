@@ -138,11 +138,12 @@ bool PageCompaction::copy_pages(Segments& segments, Batch* batch) {
     const Page& page = copy.page;
     // Such a page stays where it is. A later read may succeed, or else its queue counts the loss.
     if (segments.needs_damaged_file(page.location)) continue;
-    auto messages = segments.try_read(copy.candidate.queue, page.location, note, &page.alive);
-    if (!messages) return false;
-    if (messages->size() != page.alive.size()) continue;
+    PageRead read = segments.try_read(copy.candidate.queue, page.location, note, &page.alive);
+    if (read.error && read.error->used_up()) return false;
+    // An unreadable page must not hold up the others. The next plan has it again.
+    if (read.messages.size() != page.alive.size()) continue;
     auto run = std::make_shared<std::vector<Entry>>();
-    for (PageMessage& message : *messages) {
+    for (PageMessage& message : read.messages) {
       copy.header_bytes += header_bytes_of(*message.message);
       run->push_back(std::move(message).to_entry());
     }

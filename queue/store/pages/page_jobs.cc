@@ -1,17 +1,20 @@
 #include "queue/store/pages/page_jobs.h"
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
-#include <thread>
 
 #include "queue/message_queue.h"
 
 namespace leveret::queue::store {
 namespace {
 
-// A page that no descriptor is left for is tried again after this long.
-constexpr std::chrono::milliseconds kDescriptorRetry{20};
+// How many messages the queue would lose if the page had only these.
+std::uint64_t count_missing(const Page& page, const std::vector<LoadedMessage>& loaded) {
+  if (page.resident) return 0;
+  SeqSet missing = page.alive;
+  for (const LoadedMessage& message : loaded) missing.erase(message.seq.value);
+  return missing.size();
+}
 
 std::vector<LoadedMessage> to_loaded(std::vector<PageMessage> messages, const PageLocation& where) {
   std::vector<LoadedMessage> loaded;
@@ -109,68 +112,87 @@ void PageJobs::pages_written(const std::vector<PageWrite>& pages,
   }
 }
 
-void PageJobs::page_in(QueueKey key, PageNumber number, const Claim& claim) {
+void PageJobs::page_in(QueueKey key, PageNumber number, const OnReadOutcome& then,
+                       const Claim& claim, IfUnreadable if_unreadable) {
   StoredQueue* queue = queues_.find(key);
   const Page* page = queue == nullptr ? nullptr : queue->core().pages().find_page(number);
-  if (page == nullptr || !page->stored) return;
-  post_read(
-      key, page->location, !page->survey_only,
-      [this, key, number](std::vector<LoadedMessage> loaded, const auto& damages) {
-        for (const Damage& damage : damages) parts_.on_damage(damage);
-        queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
-          core.page_loaded(number, std::move(loaded), parts_.clock->now_ms(), effects);
-        });
-      },
-      claim);
+  if (page == nullptr || !page->stored) return then({});
+  const auto load = [this, key, number, then, if_unreadable](Read read) {
+    ReadOutcome outcome;
+    // A skip reports no damage, for which the only node that can lead would step down.
+    if (if_unreadable == IfUnreadable::kWait) std::ranges::for_each(read.damages, parts_.on_damage);
+    queues_.tell(key, [&](MessageQueue& core, Effects* effects) {
+      const MonotonicMs now = parts_.clock->now_ms();
+      const Page* same = core.pages().find_page(number);
+      if (!read.error || same == nullptr) {
+        core.page_loaded(number, std::move(read.messages), now, effects);
+      } else if (if_unreadable == IfUnreadable::kWait || read.error->used_up()) {
+        outcome = {read.error, same->count};
+      } else {
+        outcome.messages = count_missing(*same, read.messages);
+        core.page_loaded(number, std::move(read.messages), now, effects, kSkippedUnreadable);
+      }
+    });
+    then(outcome);
+  };
+  post_read(key, page->location, !page->survey_only, load, claim, if_unreadable);
 }
 
 void PageJobs::read_page(QueueKey key, const PageLocation& where, const OnRead& then) {
-  post_read(key, where, /*urgent=*/true,
-            [this, key, where, then](std::vector<LoadedMessage> loaded, const auto& damages) {
-              if (!damages.empty()) recount(key, where, loaded);
-              then(std::move(loaded), damages);
-            });
-}
-
-void PageJobs::recount(QueueKey key, const PageLocation& where,
-                       const std::vector<LoadedMessage>& loaded) {
-  StoredQueue* queue = queues_.find(key);
-  if (queue == nullptr) return;
-  queue->core().pages().for_each_page([&](const Page& page) {
-    if (page.location.segment != where.segment || page.location.offset != where.offset) return;
-    const auto readable = std::ranges::count_if(loaded, [&](const LoadedMessage& message) {
-      return page.alive.contains(message.seq.value);
-    });
-    if (!page.resident && !page.loading && std::cmp_less(readable, page.count))
-      page_in(key, page.number);
+  post_read(key, where, /*urgent=*/true, [this, key, where, then](Read read) {
+    const Page* page = read.damages.empty() ? nullptr : page_at(key, where);
+    if (page != nullptr && !page->loading && count_missing(*page, read.messages) > 0)
+      page_in(key, page->number, [](const ReadOutcome&) {});
+    then(std::move(read));
   });
 }
 
-// Damage is reported when the queue loads the page.
-std::optional<std::vector<LoadedMessage>> PageJobs::read_now(const PageLocation& where) {
-  auto messages = parts_.segments->try_read(where.queue, where, [](const Damage&) {});
-  if (!messages) return std::nullopt;
-  return to_loaded(std::move(*messages), where);
+const Page* PageJobs::page_at(QueueKey key, const PageLocation& where) const {
+  const Page* found = nullptr;
+  if (StoredQueue* queue = queues_.find(key)) {
+    queue->core().pages().for_each_page([&](const Page& page) {
+      if (page.location.segment == where.segment && page.location.offset == where.offset)
+        found = &page;
+    });
+  }
+  return found;
 }
 
-// The worker tries until there is a descriptor to read the page with.
+// Damage and errors are reported when the queue loads the page.
+std::optional<std::vector<LoadedMessage>> PageJobs::read_now(const PageLocation& where) {
+  // A queue that deduplicates asks again with each publish, and the read blocks the loop.
+  constexpr MonotonicMs kPauseMs = 1000;
+  const MonotonicMs begin = parts_.clock->now_ms();
+  if (begin >= unreadable_until_) unreadable_.clear();
+  if (unreadable_.contains({where.segment, where.offset})) return std::nullopt;
+  PageRead read = parts_.segments->try_read(where.queue, where, [](const Damage&) {});
+  if (!read.error) return to_loaded(std::move(read.messages), where);
+  unreadable_.emplace(where.segment, where.offset);
+  unreadable_until_ =
+      std::max(unreadable_until_, begin + kPauseMs) + 10 * (parts_.clock->now_ms() - begin);
+  return std::nullopt;
+}
+
 void PageJobs::post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then,
-                         const Claim& claim) {
+                         const Claim& claim, IfUnreadable if_unreadable) {
   reading_.emplace(where.segment, where.offset);
-  auto job = [this, key, then, where, urgent, claim, alive = std::weak_ptr<int>(alive_)] {
-    auto damages = std::make_shared<std::vector<Damage>>();
-    auto messages =
-        std::make_shared<std::optional<std::vector<PageMessage>>>(parts_.segments->try_read(
-            key, where, [&](const Damage& damage) { damages->push_back(damage); }));
-    if (!*messages) std::this_thread::sleep_for(kDescriptorRetry);
-    if (*messages && claim) {
-      for (const PageMessage& read : **messages) read.message->charge_to(claim->pool());
+  auto job = [this, key, then, where, claim, if_unreadable, alive = std::weak_ptr<int>(alive_)] {
+    const auto read = std::make_shared<Read>();
+    const auto note = [&read](const Damage& damage) { read->damages.push_back(damage); };
+    PageRead found = if_unreadable == IfUnreadable::kSkip
+                         ? parts_.segments->salvage(key, where, note)
+                         : parts_.segments->try_read(key, where, note);
+    if (claim) {
+      for (const PageMessage& one : found.messages) one.message->charge_to(claim->pool());
     }
-    parts_.post([this, key, then, where, urgent, claim, messages, damages, alive] {
+    read->messages = to_loaded(std::move(found.messages), where);
+    read->error = std::move(found.error);
+    parts_.post([this, key, then, where, claim, read, alive] {
       if (alive.expired()) return;
       reading_.erase(reading_.find({where.segment, where.offset}));
-      if (!*messages) return post_read(key, where, urgent, then, claim);
-      then(to_loaded(std::move(**messages), where), *damages);
+      const Page* page = read->error ? page_at(key, where) : nullptr;
+      if (page != nullptr && count_missing(*page, read->messages) == 0) read->error.reset();
+      then(std::move(*read));
     });
   };
   if (urgent) return parts_.worker->post_first(std::move(job));

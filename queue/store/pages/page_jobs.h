@@ -12,6 +12,7 @@
 #include "queue/paging/paged_messages.h"
 #include "queue/store/attached_queues.h"
 #include "queue/store/pages/journal_pages.h"
+#include "queue/store/read_outcome.h"
 #include "queue/store/store_parts.h"
 
 namespace leveret::queue::store {
@@ -28,10 +29,17 @@ class PageJobs final : public PageReader {
 
   // The effects of these names.
   void page_out(QueueKey key, PageNumber number);
-  void page_in(QueueKey key, PageNumber number, const Claim& claim = nullptr);
+  // After an error the queue still waits for the page, so then() must see to another attempt.
+  void page_in(QueueKey key, PageNumber number, const OnReadOutcome& then,
+               const Claim& claim = nullptr, IfUnreadable if_unreadable = IfUnreadable::kWait);
   void page_gone(QueueKey key);
+  struct Read {
+    std::vector<LoadedMessage> messages;
+    std::vector<Damage> damages;
+    DiskFailure error;  // Live messages are missing, but may be intact.
+  };
+  using OnRead = std::function<void(Read)>;
   // Reads a stored page; then() runs on the loop. The queue is told only if messages are lost.
-  using OnRead = std::function<void(std::vector<LoadedMessage>, const std::vector<Damage>&)>;
   void read_page(QueueKey key, const PageLocation& where, const OnRead& then);
   std::optional<std::vector<LoadedMessage>> read_now(const PageLocation& where) override;
 
@@ -45,15 +53,15 @@ class PageJobs final : public PageReader {
   // Pages on the disk that only wait for a state to be saved.
   std::size_t gone() const { return gone_.size(); }
   void add_gone(const PageLocation& where) { gone_.push_back(where); }
-  // Keeps those that are being read: a read that waits for a descriptor can outlast a compaction.
+  // Keeps those that are being read: a read can outlast a compaction.
   std::vector<PageLocation> take_gone();
 
  private:
   // `urgent`: a client waits, so the read goes before the worker's other jobs.
   void post_read(QueueKey key, const PageLocation& where, bool urgent, const OnRead& then,
-                 const Claim& claim = nullptr);
-  // Has the queue read the page if that counts more messages than `loaded` has.
-  void recount(QueueKey key, const PageLocation& where, const std::vector<LoadedMessage>& loaded);
+                 const Claim& claim = nullptr, IfUnreadable if_unreadable = IfUnreadable::kWait);
+  // Null: the page is gone, or has moved. Visits all pages of the queue.
+  const Page* page_at(QueueKey key, const PageLocation& where) const;
   void write_segment(std::vector<PageWrite> writes, std::int64_t wall,
                      const std::function<void()>& then);
   void pages_written(const std::vector<PageWrite>& pages,
@@ -66,6 +74,9 @@ class PageJobs final : public PageReader {
   std::uint64_t jobs_ = 0;
   std::vector<PageLocation> gone_;
   std::multiset<std::pair<std::uint32_t, std::uint64_t>> reading_;  // by segment and offset
+  // The pages that read_now() does not try again before that time.
+  std::set<std::pair<std::uint32_t, std::uint64_t>> unreadable_;
+  MonotonicMs unreadable_until_ = 0;
   std::shared_ptr<int> alive_ = std::make_shared<int>(0);
 };
 

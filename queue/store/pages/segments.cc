@@ -181,52 +181,60 @@ DiskResult<bool> Segments::take_over(const FileName& journal_file, bool is_damag
   return true;
 }
 
-std::vector<PageMessage> Segments::read(StoreId queue, const PageLocation& where,
-                                        const std::function<void(const Damage&)>& on_damage) {
-  return *read(queue, where, on_damage, /*may_wait=*/false, nullptr);
+PageRead Segments::try_read(StoreId queue, const PageLocation& where,
+                            const std::function<void(const Damage&)>& on_damage,
+                            const SeqSet* only) {
+  Flaws flaws;
+  // After a salvage, the rest of the page may lie behind the error.
+  PageRead read = read_records(queue, where, only, needs_damaged_file(where), &flaws);
+  if (read.error) {
+    for (const auto& [segment, damage] : flaws) vacate(segment);
+  } else {
+    report(std::move(flaws), on_damage);
+  }
+  return read;
 }
 
-std::optional<std::vector<PageMessage>> Segments::try_read(
-    StoreId queue, const PageLocation& where, const std::function<void(const Damage&)>& on_damage,
-    const SeqSet* only) {
-  return read(queue, where, on_damage, /*may_wait=*/true, only);
+PageRead Segments::salvage(StoreId queue, const PageLocation& where,
+                           const std::function<void(const Damage&)>& on_damage) {
+  Flaws flaws;
+  PageRead read = read_records(queue, where, nullptr, /*is_thorough=*/true, &flaws);
+  if (!read.error || !read.error->used_up()) report(std::move(flaws), on_damage);
+  return read;
 }
 
-std::optional<std::vector<PageMessage>> Segments::read(
-    StoreId queue, const PageLocation& where, const std::function<void(const Damage&)>& on_damage,
-    bool may_wait, const SeqSet* only) {
-  std::vector<PageMessage> messages;
-  const auto report_in = [&](std::uint32_t segment, std::uint64_t offset, std::uint64_t bytes,
-                             const std::string& what) {
-    const std::optional<FileName> damaged = name_of(segment);
-    on_damage(
-        {damaged ? damaged->text() : "segment " + std::to_string(segment), offset, bytes, what});
+void Segments::report(Flaws flaws, const std::function<void(const Damage&)>& on_damage) {
+  for (auto& [segment, damage] : flaws) {
+    const std::optional<FileName> name = name_of(segment);
+    damage.file = name ? name->text() : "segment " + std::to_string(segment);
+    on_damage(damage);
     const Lock lock(mutex_);
     if (const auto at = segments_.find(segment); at != segments_.end()) at->second.damaged = true;
+  }
+}
+
+PageRead Segments::read_records(StoreId queue, const PageLocation& where, const SeqSet* only,
+                                bool is_thorough, Flaws* flaws) {
+  PageRead read;
+  const auto note = [&](std::uint32_t segment, std::uint64_t offset, std::uint64_t bytes,
+                        const DiskError& error) {
+    flaws->emplace_back(segment, Damage{"", offset, bytes, error.what});
+    if (error.may_pass() && (!read.error || error.used_up())) read.error = error;
   };
-  const auto report = std::bind_front(report_in, where.segment);
   const std::optional<FileName> name = name_of(where.segment);
-  if (!name) {
-    report(where.offset, where.bytes, "the file is missing");
-    return messages;
-  }
-  auto file = disk_.open(name->text(), Disk::OpenMode::kRead);
-  if (!file) {
-    // The worker may have renamed a journal file while a loop reads from it.
-    if (name_of(where.segment) != name) return read(queue, where, on_damage, may_wait, only);
-    if (may_wait && file.error().used_up()) return std::nullopt;
-    report(where.offset, where.bytes, file.error().what);
-    return messages;
-  }
-  const auto size = (*file)->size();
+  const auto file = name ? disk_.open(name->text(), Disk::OpenMode::kRead)
+                         : DiskError(ENOENT, "the file is missing");
+  const auto size = file ? (*file)->size() : file.error();
   if (!size) {
-    report(where.offset, where.bytes, size.error().what);
-    return messages;
+    // The worker may have renamed a journal file while a loop reads from it.
+    if (name_of(where.segment) != name) return read_records(queue, where, only, is_thorough, flaws);
+    note(where.segment, where.offset, where.bytes, size.error());
+    return read;
   }
   const std::uint64_t end = where.offset + where.bytes;
-  RecordReader reader(
-      **file, *name, std::min(where.offset, *size), std::min(end, *size),
-      [&](const Damage& damage) { report(damage.offset, damage.bytes, damage.what); });
+  RecordReader reader(**file, *name, std::min(where.offset, *size), std::min(end, *size),
+                      [&](const Damage& damage) { flaws->emplace_back(where.segment, damage); });
+  if (!is_thorough) reader.give_up_after(0);
   MessageRecord record;
   ImageReader images(disk_, std::bind_front(&Segments::name_of, this));
   std::uint32_t reported_segment = 0;
@@ -245,21 +253,22 @@ std::optional<std::vector<PageMessage>> Segments::read(
     auto message =
         shared ? images.restore(record) : restore_from_segment(record, *name, next->offset);
     if (!message) {
-      if (may_wait && message.error().used_up()) return std::nullopt;
       const bool is_repeated = std::exchange(reported_segment, image.segment) == image.segment &&
                                message.error().code == ENOENT;
-      if (!is_repeated) report_in(image.segment, image.offset, shared->bytes, message.error().what);
+      if (!is_repeated) note(image.segment, image.offset, shared->bytes, message.error());
+      if (read.error && !is_thorough) return read;
     } else if (*message != nullptr) {
-      messages.push_back({MessageSeq(target.place.seq), std::move(*message),
-                          record.info.published_wall_ms, target.delivery_count, target.delivered,
-                          record.info.transient});
+      read.messages.push_back({MessageSeq(target.place.seq), std::move(*message),
+                               record.info.published_wall_ms, target.delivery_count,
+                               target.delivered, record.info.transient});
     }
   }
   if (reader.sound_end() < end) {
-    report(reader.sound_end(), end - reader.sound_end(),
-           reader.read_failure() ? reader.read_failure()->what : "checksum does not match");
+    note(where.segment, reader.sound_end(), end - reader.sound_end(),
+         reader.read_failure().value_or(DiskError(0, "checksum does not match")));
   }
-  return messages;
+  if (!read.error) read.error = reader.read_failure();
+  return read;
 }
 
 std::optional<FileName> Segments::name_of(std::uint32_t segment) {

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "protocol/base/mutex.h"
@@ -48,6 +49,11 @@ struct PageMessage {
   Entry to_entry() &&;
 };
 
+struct PageRead {
+  std::vector<PageMessage> messages;
+  DiskFailure error;  // Messages that may be intact are missing; see DiskError::may_pass().
+};
+
 // By segment number: the bytes that live messages need. A shared image counts for each queue.
 using SegmentUse = std::map<std::uint32_t, std::uint64_t>;
 
@@ -77,15 +83,19 @@ class Segments {
   // to a segment. Otherwise the result is false, and the caller removes it.
   DiskResult<bool> take_over(const FileName& journal_file, bool is_damaged);
 
-  // What of the page is sound, in order. What is not is reported, and the page's file is kept for
-  // good. `queue`: 0 to take any.
+  // The valid messages of the page, in order. A wrong checksum or a missing file is reported, and
+  // the file is set aside later. A read with an error reports nothing. `queue`: 0 to take any.
+  // `only`: if not null, other messages are left out.
+  PageRead try_read(StoreId queue, const PageLocation& where,
+                    const std::function<void(const Damage&)>& on_damage,
+                    const SeqSet* only = nullptr);
+  // The same, but it gets all that it can despite an error, and the file then counts as damaged.
+  PageRead salvage(StoreId queue, const PageLocation& where,
+                   const std::function<void(const Damage&)>& on_damage);
   std::vector<PageMessage> read(StoreId queue, const PageLocation& where,
-                                const std::function<void(const Damage&)>& on_damage);
-  // The same, but empty if there is no descriptor or memory left to open the file with: nothing is
-  // wrong with it. `only`: if not null, other messages are left out.
-  std::optional<std::vector<PageMessage>> try_read(
-      StoreId queue, const PageLocation& where, const std::function<void(const Damage&)>& on_damage,
-      const SeqSet* only = nullptr);
+                                const std::function<void(const Damage&)>& on_damage) {
+    return salvage(queue, where, on_damage).messages;
+  }
   // Whether all records of the page pass their checksums. Faster than read(), and reports nothing.
   // It does not check shared images.
   bool is_intact(const PageLocation& where);
@@ -151,10 +161,11 @@ class Segments {
   // Returns a copy of the body that a record at `here` may refer to. If there is none, that record
   // must have the image, and later ones will refer to it.
   std::optional<BodyRecord> find_or_place_image(Message& message, ImagePlace here);
-  // `may_wait`: try_read()'s way.
-  std::optional<std::vector<PageMessage>> read(StoreId queue, const PageLocation& where,
-                                               const std::function<void(const Damage&)>& on_damage,
-                                               bool may_wait, const SeqSet* only);
+  using Flaws = std::vector<std::pair<std::uint32_t, Damage>>;  // by segment, without file names
+  // Ends at the first error unless it `is_thorough`. Errors are among the flaws too.
+  PageRead read_records(StoreId queue, const PageLocation& where, const SeqSet* only,
+                        bool is_thorough, Flaws* flaws);
+  void report(Flaws flaws, const std::function<void(const Damage&)>& on_damage);
 
   Disk& disk_;
   std::function<std::uint64_t()> random_;

@@ -42,6 +42,7 @@ DiskResult<MessageRef> ImageReader::restore(const MessageRecord& record) {
   if (auto error = open(place.segment)) return *error;
   const std::uint64_t begin = std::min<std::uint64_t>(place.offset, size_);
   RecordReader reader(*file_, name_, begin, std::min(begin + bytes, size_), [](const Damage&) {});
+  reader.give_up_after(1);
   const auto found = reader.next();
   if (found && found->offset == place.offset && found->type == RecordType::kMessage &&
       parse_message_record(found->payload, &original_)) {
@@ -52,7 +53,7 @@ DiskResult<MessageRef> ImageReader::restore(const MessageRecord& record) {
     }
     if (message) return message;
   }
-  return reader.read_failure().value_or(DiskError(EIO, "checksum does not match"));
+  return reader.read_failure().value_or(DiskError(0, "checksum does not match"));
 }
 
 }  // namespace leveret::queue::store

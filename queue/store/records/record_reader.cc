@@ -51,11 +51,13 @@ bool RecordReader::fill(std::uint64_t offset, std::uint64_t bytes) {
 
 std::size_t RecordReader::read(std::uint64_t offset, std::span<char> into) {
   std::size_t done = 0;
+  if (failure_ && unreadable_blocks_ >= give_up_after_) return 0;
   if (unreadable_blocks_ < kUnreadableMax) {
     const auto got = file_.read_at(offset, into);
     if (got) return *got;
+    if (give_up_after_ == 0) failure_ = got.error();
   }
-  while (done < into.size()) {
+  while (done < into.size() && unreadable_blocks_ < give_up_after_) {
     const std::uint64_t at = offset + done;
     const std::size_t size = std::min<std::uint64_t>(kBlock - at % kBlock, into.size() - done);
     const auto part = into.subspan(done, size);

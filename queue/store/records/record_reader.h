@@ -31,6 +31,9 @@ class RecordReader {
 
   // The search for a record behind a gap ends at this offset; see File::unwritten_from().
   void set_unwritten_from(std::uint64_t offset) { unwritten_from_ = offset; }
+  // The stretch ends after so many unreadable blocks, each of which may take the disk seconds.
+  // With 0, a failed read is not even repeated in blocks.
+  void give_up_after(std::uint64_t blocks) { give_up_after_ = blocks; }
 
   struct Record {
     RecordType type;
@@ -46,7 +49,7 @@ class RecordReader {
   // After the last next(): bytes behind sound_end() that are neither zero nor a record. They were
   // not reported.
   std::uint64_t tail_bytes() const { return tail_bytes_; }
-  // The disk did not give some bytes. They count as damage.
+  // The disk did not give some bytes. They are reported like damage, but may be intact.
   const DiskFailure& read_failure() const { return failure_; }
 
  private:
@@ -78,6 +81,7 @@ class RecordReader {
   DiskFailure failure_;
   std::uint64_t unreadable_end_ = 0;  // of the last block that the disk did not give
   std::uint64_t unreadable_blocks_ = 0;
+  std::uint64_t give_up_after_ = UINT64_MAX;
 };
 
 }  // namespace leveret::queue::store

@@ -31,6 +31,7 @@ class AliveReader {
     // For each queue, what is left of the entries that are set apart for this file.
     boost::unordered_flat_map<StoreId, std::span<Entry>> room;
     std::vector<Damage> damages;
+    DiskFailure read_error;
   };
 
   // Entries are read into their final places: with a fan-out to many queues they take more memory
@@ -63,6 +64,7 @@ void AliveReader::read_file(const Journal::FileInfo& info, bool reports) {
   FilePart* found = &part->second;
   const auto file = disk_.open(info.name.text(), Disk::OpenMode::kRead);
   if (!file) {
+    found->read_error = file.error();
     found->damages.push_back({info.name.text(), 0, info.bytes, file.error().what});
     return count_up_to(info.bytes);
   }
@@ -101,6 +103,7 @@ void AliveReader::read_file(const Journal::FileInfo& info, bool reports) {
       entry.journal_file = info.name.number;
     }
   }
+  if (missing > 0) found->read_error = reader.read_failure();
   if (missing > 0 && found->damages.empty()) {
     found->damages.push_back(
         {info.name.text(), 0, 0,
@@ -143,6 +146,7 @@ AliveMessages AliveReader::run() {
 
   for (auto& [file, part] : parts_) {
     std::move(part.damages.begin(), part.damages.end(), std::back_inserter(all.damages));
+    if (part.read_error) all.read_errors.push_back(*part.read_error);
   }
   for (auto& [queue, entries] : all.entries) {
     std::erase_if(entries, [](const Entry& entry) { return entry.message == nullptr; });

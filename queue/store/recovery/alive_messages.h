@@ -26,6 +26,7 @@ using AlivePlaces = boost::unordered_flat_map<std::uint64_t, MessagePlace>;  // 
 struct AliveMessages {
   std::unordered_map<StoreId, std::vector<Entry>> entries;  // in no order
   std::vector<Damage> damages;
+  std::vector<DiskError> read_errors;  // the causes of some of the damages
 };
 
 struct AliveOptions {

@@ -82,7 +82,8 @@ void InterleavedPages::read_page(PageNumber number, RestoredQueue* restored,
   SeqSet read(page.alive.first(), page.alive.last());
   page.body_bytes = 0;
   page.unmeasured = false;
-  for (PageMessage& message : segments_.read(queue_, page.location, note_)) {
+  PageRead found = segments_.salvage(queue_, page.location, note_);
+  for (PageMessage& message : found.messages) {
     if (!page.alive.contains(message.seq.value) || read.contains(message.seq.value)) continue;
     read.insert(message.seq.value);
     page.body_bytes += message.message->body_size();
@@ -94,6 +95,7 @@ void InterleavedPages::read_page(PageNumber number, RestoredQueue* restored,
     entry.page = number;
     page.apply_return(entry);
   }
+  if (found.error && read.size() < page.alive.size()) read_error_ = found.error;
   page.alive = read;
   page.appended = std::move(read);
   page.count = page.alive.size();

@@ -23,6 +23,8 @@ class InterleavedPages {
   // REQUIRES: entries and pages are sorted by seq. Pages that turn out to hold nothing are added to
   // *gone.
   void read(RestoredQueue* restored, std::vector<PageLocation>* gone);
+  // If it is set, read() has left out messages that may be intact.
+  const DiskFailure& read_error() const { return read_error_; }
 
  private:
   // The pages that must be read so that the others do not overlap.
@@ -33,6 +35,7 @@ class InterleavedPages {
   Segments& segments_;
   const StoreId queue_;
   const std::function<void(const Damage&)> note_;
+  DiskFailure read_error_;
 };
 
 }  // namespace leveret::queue::store

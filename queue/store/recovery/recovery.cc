@@ -10,6 +10,7 @@
 #include "queue/selection/retry_waits.h"
 #include "queue/store/checks/page_checks.h"
 #include "queue/store/checks/salvage.h"
+#include "queue/store/read_outcome.h"
 #include "queue/store/records/record_batch.h"
 #include "queue/store/recovery/alive_messages.h"
 #include "queue/store/recovery/commit_chains.h"
@@ -57,6 +58,7 @@ class Recovery {
   void sort_pages(ReplayedQueue* queue);
   DiskFailure clean_up(const std::vector<FileName>& files);
   void note(const Damage& damage) { result_.damages.push_back(damage); }
+  void note_read_error(const DiskFailure& error);
   void report_progress(std::uint64_t bytes);
 
   Disk& disk_;
@@ -96,15 +98,21 @@ void Recovery::report_progress(std::uint64_t bytes) {
   if (options_.progress) options_.progress(bytes_done_, bytes_total_);
 }
 
+void Recovery::note_read_error(const DiskFailure& error) {
+  if (!error || !error->may_pass()) return;
+  result_.read_errors.push_back(*error);
+  if (result_.refusal || !(options_.clean_up || error->shut_out())) return;
+  result_.refusal = unreadable_at_start(*error);
+  if (!error->used_up()) tell_flaws({{error->file, 0, 0, error->what}});
+}
+
 // Such a file would pass for a damaged one, and go when a state without it is saved. Those that the
 // broker made while it ran as another user are the usual case.
 void Recovery::check_access(const std::vector<FileName>& files) {
   const auto mode = options_.clean_up ? Disk::OpenMode::kReadWrite : Disk::OpenMode::kRead;
   for (const FileName& file : files) {
     const auto opened = disk_.open(file.text(), mode);
-    if (opened || !opened.error().shut_out()) continue;
-    result_.refusal = opened.error().what;
-    return;
+    if (!opened && opened.error().shut_out()) return note_read_error(opened.error());
   }
 }
 
@@ -117,6 +125,7 @@ void Recovery::load(const std::vector<FileName>& files) {
                       std::to_string(kFormatVersion);
     return;
   }
+  note_read_error(loaded.read_error);
   result_.state_incomplete = loaded.incomplete;
   state_damaged_ = loaded.damaged || loaded.state.number == 0;
   state_number_ = loaded.state.number;
@@ -276,9 +285,11 @@ void Recovery::apply(const RecordReader::Record& record, std::uint32_t file) {
 
 void Recovery::replay_file(const FileName& name) {
   auto file = disk_.open(name.text(), Disk::OpenMode::kRead);
-  if (!file) return note({name.text(), 0, 0, file.error().what});
-  const auto size = (*file)->size();
-  if (!size) return note({name.text(), 0, 0, size.error().what});
+  const auto size = file ? (*file)->size() : file.error();
+  if (!size) {
+    note_read_error(size.error());
+    return note({name.text(), 0, 0, size.error().what});
+  }
   ReplayedFile& replayed = replayed_.emplace_back();
   replayed.name = name;
   replayed.size = *size;
@@ -288,6 +299,7 @@ void Recovery::replay_file(const FileName& name) {
   });
   // Most of the newest two files is space that was only allocated.
   reader.set_unwritten_from((*file)->unwritten_from());
+  if (options_.clean_up) reader.give_up_after(1);
   std::uint64_t reported = 0;
   while (const auto record = reader.next()) {
     apply(*record, name.number);
@@ -301,6 +313,7 @@ void Recovery::replay_file(const FileName& name) {
   report_progress(*size - reported + *size - reader.sound_end());
   replayed.sound_end = reader.sound_end();
   replayed.tail_bytes = reader.tail_bytes();
+  note_read_error(reader.read_failure());
   replayed.unreadable = reader.read_failure().has_value();
   if (reader.tail_bytes() > 0) {
     replayed.damages.push_back(
@@ -418,6 +431,7 @@ void Recovery::take_spares_from_journal() {
 
 void Recovery::take_spares_from_segments(const std::vector<FileName>& files) {
   const LoadedState loaded = load_state(disk_, files, [](const Damage&) {});
+  note_read_error(loaded.read_error);
   for (auto& [id, found] : salvage_pages(disk_, files, loaded)) {
     ReplayedQueue& queue = queues_[id];
     queue.last_seq = std::max(queue.last_seq, found.last_seq);
@@ -462,9 +476,9 @@ void Recovery::build() {
   for (auto& [id, restored] : result_.queues) {
     sort_by_seq(&restored.entries);
     if (!options_.read_interleaved) continue;
-    InterleavedPages(segments_, id, [this](const Damage& damage) {
-      note(damage);
-    }).read(&restored, &result_.gone);
+    InterleavedPages interleaved(segments_, id, [this](const Damage& damage) { note(damage); });
+    interleaved.read(&restored, &result_.gone);
+    note_read_error(interleaved.read_error());
     for (Page& page : restored.pages) measure_page(segments_, id, &page, &budget);
   }
 }
@@ -492,6 +506,7 @@ void Recovery::read_alive() {
   AliveMessages found = store::read_alive(
       disk_, result_.journal_files, alive,
       {options_.threads, [this](std::uint64_t bytes) { report_progress(bytes); }});
+  for (const DiskError& error : found.read_errors) note_read_error(error);
   for (const Damage& damage : found.damages) {
     note(damage);
     for (Journal::FileInfo& file : result_.journal_files) {
@@ -532,6 +547,7 @@ DiskResult<Recovered> Recovery::run() {
   if (result_.refusal) return std::move(result_);
   if (options_.use_spare_copies) use_spare_copies(files);
   build();
+  if (result_.refusal) return std::move(result_);
   tell_flaws(result_.damages);
   if (options_.clean_up) {
     if (auto error =

@@ -40,6 +40,8 @@ struct Recovered {
   std::uint64_t messages = 0;  // alive in the journal; those in pages are not counted
   std::uint64_t journal_bytes = 0;
   std::uint64_t from_spare_copies = 0;  // messages; see RecoveryOptions
+  // Errors that have hidden data which may be intact. With `clean_up`, the first is a refusal.
+  std::vector<DiskError> read_errors;
   // Why this version must not touch the store; nothing was changed then.
   std::optional<std::string> refusal;
 };

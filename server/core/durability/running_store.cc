@@ -152,7 +152,7 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
         queue::stream::StreamStore::Options{options.segment_bytes, queue::store::draw_random,
                                             options.on_damage, options.on_disk_trouble,
                                             options.on_failed, &store_->budget(),
-                                            &store_->journal().reserve()});
+                                            &store_->journal().reserve(), replicated.on_damage});
   } catch (const std::runtime_error& error) {
     throw std::runtime_error("data directory " + directory + ": " + error.what());
   }

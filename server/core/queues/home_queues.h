@@ -11,6 +11,7 @@
 #include "server/core/queues/dead_letters/waiting_queues.h"
 #include "server/core/queues/memory/loop_budget.h"
 #include "server/core/queues/memory/page_reads.h"
+#include "server/core/queues/memory/read_errors.h"
 #include "server/core/queues/publish/duplicate_confirms.h"
 #include "server/core/queues/publish/under_way.h"
 #include "server/core/queues/queue_host.h"
@@ -76,6 +77,7 @@ class HomeQueues {
   TotalsByType& totals() { return totals_; }
   LoopBudget& budget() { return budget_; }
   PageReads& page_reads() { return page_reads_; }
+  ReadErrors& read_errors() { return read_errors_; }
   DeadLetters& dead_letters() { return dead_letters_; }
   WaitingQueues& waiting_queues() { return waiting_queues_; }
   DuplicateConfirms& duplicate_confirms() { return duplicate_confirms_; }
@@ -139,6 +141,7 @@ class HomeQueues {
   QueueWatcher* const watcher_;
   LoopBudget budget_{loop_};
   PageReads page_reads_{loop_};
+  ReadErrors read_errors_{loop_};
   DeadLetters dead_letters_;
   WaitingQueues waiting_queues_{loop_};
   DuplicateConfirms duplicate_confirms_{loop_};

@@ -86,6 +86,7 @@ QueueState QueueHost::report(bool with_details) {
   QueueState state;
   state.depth = counts();
   state.depth.has_cycle = has_cycle_;
+  state.read_error = queues_of(loop_).read_errors().first_of(*this);
   // Keys that come and go must not count as messages that are published and dropped.
   if (is_key_queue(identity_.name)) return state;
   report_discards();

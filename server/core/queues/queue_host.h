@@ -138,6 +138,7 @@ class QueueHost final : public queue::store::StoredQueue {
   using GetAnswer = GetRequests::Answer;
   using Getter = GetRequests::Request;
   void get(Getter getter) { gets_.add(std::move(getter)); }
+  void refuse_overdue_gets(const std::string& problem) { gets_.refuse_overdue(problem); }
   // Answers the basic.get requests that no longer have to wait, and schedules a pump().
   void resume_deliveries();
   // See MessageQueue::remove(). Returns how many of the messages were still ready.

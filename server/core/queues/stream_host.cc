@@ -38,6 +38,9 @@ StreamHost::StreamHost(Loop& loop, QueueHost& host, const config::QueueSettings&
 
 void StreamHost::start() {
   loop_.assert_home();
+  log_->on_unreadable([this](queue::stream::Offset offset, const auto& outcome) {
+    queues_of(loop_).read_errors().note({.queue = host_.id(), .offset = offset}, outcome);
+  });
   log_consumer_ = host_.core().add_consumer({}, loop_.now());
   queues_of(loop_).mark_dirty(host_);
   schedule_tick();

@@ -162,6 +162,8 @@ class BrowserLink final : public OutgoingLink {
       batch_.assign(found->entries.rbegin(), found->entries.rend());
       cursor_ = found->next;
       is_at_end_ = found->is_end;
+      constexpr MonotonicMs kAfterReadErrorMs = 1000;
+      if (!found->read_error.empty()) return go_on_after(kAfterReadErrorMs);
       defer([this] { check_and_send(); });
     };
     browse_queue(connection(), *queue_, cursor_, kLookMessagesMax, answered);

@@ -354,6 +354,11 @@ void Node::yield_leadership(const std::string& why, bool for_space) {
   if (for_space ? yields_for_space() : find_successor(context_, "") != nullptr) hand_over("", why);
 }
 
+void Node::give_up_file(const std::string& file, std::function<void()> then) {
+  if (!leadership_ || !consensus() || !consensus()->is_leader()) return;
+  if (find_successor(context_, "") != nullptr) repair_.note_damage(file, std::move(then));
+}
+
 void Node::hand_over(const std::string& name, const std::string& why) {
   if (leadership_) leadership_->hand_over(name, why);
 }

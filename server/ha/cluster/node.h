@@ -61,6 +61,9 @@ class Node {
   void hand_over(const std::string& name, const std::string& why);
   // The same, but only if another node can take over. `for_space`: it must have no disk alarm.
   void yield_leadership(const std::string& why, bool for_space);
+  // Records the leader's file as damaged, but leaves its disk open for a planned handover, which
+  // then() must begin. Does nothing unless another node can take over.
+  void give_up_file(const std::string& file, std::function<void()> then);
   // Tells the other nodes that this follower is about to stop, and calls ready() from a later
   // tick(). A leader that stops at the same time still needs a majority to store its transient
   // messages, so ready() waits for that leader, for a limited time.

@@ -18,6 +18,9 @@ constexpr MonotonicMs kLongestRestMs = 3'600'000;
 constexpr MonotonicMs kBetweenBlocksMs = 50;
 constexpr MonotonicMs kWitnessTimeoutMs = 3000;
 constexpr MonotonicMs kUnlimitedMs = INT64_MAX / 2;
+// A read error may pass. A broker that needs the file acts sooner, with a planned handover.
+constexpr int kAuditReadsMax = 30;
+constexpr MonotonicMs kAuditRereadMs = 1000;
 constexpr std::string_view kNoSuchFile = "none";
 
 }  // namespace
@@ -116,16 +119,16 @@ Audit::OwnBlock Audit::read_own(const Applier& applier, const std::string& name,
   OwnBlock own;
   if (applier.manifest()) own.changed_at = applier.manifest()->changed_at(name);
   const auto file = env_.disk.open(name, Disk::OpenMode::kRead);
-  if (!file) {
-    // Another error, such as a lack of descriptors, says nothing about the file. The largest index
-    // makes every witness abstain.
-    if (file.error().code != ENOENT) own.changed_at = UINT64_MAX;
-    return own;
-  }
-  own.exists = true;
-  if (const auto bytes = read_bytes(**file, offset, env_.sizes.block)) {
+  const auto bytes = file ? read_bytes(**file, offset, env_.sizes.block) : file.error();
+  own.exists = bytes || bytes.error().code != ENOENT;
+  if (bytes) {
     own.size = bytes->size();
     own.digest = sha256(*bytes);
+  } else if (bytes.error().used_up()) {
+    // That says nothing about the file. The largest index makes every witness abstain.
+    own.changed_at = UINT64_MAX;
+  } else if (own.exists) {
+    own.read_error = bytes.error().what;
   }
   return own;
 }
@@ -137,6 +140,9 @@ void Audit::read_block() {
            offset = offset_](const Applier& applier) { *own = read_own(applier, name, offset); },
           [this, own] {
             own_ = *own;
+            if (!own_.read_error.empty() && ++failed_reads_ < kAuditReadsMax)
+              return enter(Stage::kPacing, kAuditRereadMs);
+            failed_reads_ = 0;
             begin_vote(/*is_strict=*/false);
           });
 }
@@ -239,7 +245,7 @@ void Audit::confirm() {
   inspect(
       [this, result, name, offset = offset_, own = own_](const Applier& applier) {
         result->differs = read_own(applier, name, offset) == own;
-        if (!result->differs || !own.exists) return;
+        if (!result->differs || !own.exists || !own.read_error.empty()) return;
         const auto file = open_if_exists(env_.disk, name, Disk::OpenMode::kRead);
         result->is_valid = file && passes_checksums(name, *file).value_or(false);
       },
@@ -256,7 +262,8 @@ void Audit::confirm() {
         if (result->is_valid && !is_strict_) return begin_vote(/*is_strict=*/true);
         const char* others = rules_.is_source ? "the source" : "the majority of the nodes";
         replica_.note_difference(
-            !own_.exists
+            !own_.read_error.empty() ? "cannot " + own_.read_error
+            : !own_.exists
                 ? fmt::format("{} is missing, although {} has it", name, others)
                 : fmt::format("{} differs from that of {} near offset {}", name, others, offset_));
         end_pass(/*is_complete=*/false);

@@ -59,6 +59,7 @@ class Audit {
     std::uint64_t size = 0;
     std::string digest = {};
     std::uint64_t changed_at = UINT64_MAX;
+    std::string read_error = {};
   };
 
   void begin_pass();
@@ -95,6 +96,7 @@ class Audit {
   std::set<std::string> names_;  // the remaining files; the first one is being compared
   std::uint64_t offset_ = 0;
   OwnBlock own_;
+  int failed_reads_ = 0;  // in a row
   bool is_strict_ = false;
   MonotonicMs confirm_at_ = 0;
   // One of the witnesses that outvote this replica, with the highest position among them.

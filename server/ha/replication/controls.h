@@ -36,6 +36,9 @@ struct Controls {
   // Takes a snapshot of this machine's data files, for a backup. In a cluster it contains the
   // entries that have been applied.
   std::function<std::shared_ptr<backup::Snapshot>()> take_snapshot = nullptr;
+  // For a file with a lasting read error: this node hands over and fetches it again, if another one
+  // can lead. Does not block. Null if there is no cluster.
+  std::function<void(const std::string&)> fetch_again = nullptr;
 };
 
 }  // namespace leveret::replication

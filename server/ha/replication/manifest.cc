@@ -43,14 +43,16 @@ std::string Manifest::Record::mismatch(Disk& disk, const std::string& name,
                                        bool reads_samples) const {
   auto opened = disk.open(name, Disk::OpenMode::kRead);
   if (!opened && opened.error().code == ENOENT) return "is missing";
-  const auto file = must(std::move(opened));
-  const std::uint64_t found = must(file->size());
+  // A read error says nothing about the content. The audit acts on one that lasts.
+  const auto measured = opened ? (*opened)->size() : opened.error();
+  if (!measured) return "";
+  const std::uint64_t found = *measured;
   if (found < size || (found > size && !may_be_longer))
     return fmt::format("has {} bytes instead of {}", found, size);
   if (!reads_samples) return "";
   for (const Sample& sample : samples) {
-    const auto bytes = read_bytes(*file, sample.offset, sample.size);
-    if (!bytes || queue::store::payload_crc(*bytes) != sample.crc)
+    const auto bytes = read_bytes(**opened, sample.offset, sample.size);
+    if (bytes && queue::store::payload_crc(*bytes) != sample.crc)
       return fmt::format("lacks the data that was written at offset {}", sample.offset);
   }
   return "";

@@ -45,7 +45,11 @@ std::optional<BlockRequest> Staging::next() {
     must(disk_.sync_directory());
     return std::nullopt;
   }
-  if (offset_ == 0) old_ = open_if_exists(disk_, wanted_.front());
+  if (offset_ == 0) {
+    // A file that cannot be opened is fetched like a missing one.
+    auto file = disk_.open(wanted_.front(), Disk::OpenMode::kReadWrite);
+    old_ = file && (*file)->size() ? std::move(*file) : nullptr;
+  }
   BlockRequest request{
       .name = wanted_.front(), .offset = offset_, .size = block_bytes_, .digest = ""};
   if (!old_ || request.name == corrupt_) return request;
@@ -95,8 +99,8 @@ bool Staging::fits(std::uint64_t snapshot_bytes, std::uint64_t reserve) const {
   std::uint64_t needed = snapshot_bytes + reserve;
   for (const std::string& name : must(disk_.list())) {
     if (!is_listed(name) && !name.starts_with(kStagedPrefix)) continue;
-    if (const auto file = open_if_exists(disk_, name, Disk::OpenMode::kRead))
-      needed -= std::min(needed, must(file->size()));
+    const auto file = disk_.open(name, Disk::OpenMode::kRead);
+    if (const auto size = file ? (*file)->size() : file.error()) needed -= std::min(needed, *size);
   }
   return free_bytes_of(disk_) >= needed;
 }

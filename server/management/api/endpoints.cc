@@ -54,7 +54,7 @@ const std::vector<ParsedEndpoint>& all_endpoints() {
           router_endpoints,       search_endpoints,       batch_endpoints,
           tail_endpoints,         unacked_endpoints,      user_endpoints,
           vhost_endpoints,        mqtt_session_endpoints, discarded_endpoints,
-          find_message_endpoints, group_endpoints}) {
+          find_message_endpoints, group_endpoints,        read_error_endpoints}) {
       for (const Endpoint& endpoint : table())
         all.push_back({endpoint, split_words(endpoint.pattern, "/")});
     }

@@ -47,6 +47,7 @@ Endpoints exchange_endpoints();
 Endpoints federation_endpoints();
 Endpoints find_message_endpoints();
 Endpoints group_endpoints();
+Endpoints read_error_endpoints();
 Endpoints health_endpoints();
 Endpoints log_endpoints();
 Endpoints map_endpoints();

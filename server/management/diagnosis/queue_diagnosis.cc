@@ -21,8 +21,8 @@ namespace {
 constexpr std::int64_t kMinuteMs = 60'000;
 constexpr std::int64_t kManyRedeliveries = 100;
 constexpr auto kTroubles = std::to_array<std::string_view>(
-    {"full", "undeliverable", "paused", "stuck", "redelivers", "dead_letters", "no_consumer",
-     "no_credit", "unmatched", "grows"});
+    {"read_error", "full", "undeliverable", "paused", "stuck", "redelivers", "dead_letters",
+     "no_consumer", "no_credit", "unmatched", "grows"});
 
 // Applies Little's law. The short period suits a consumer that has just started, and the long
 // period suits a slow one.
@@ -88,6 +88,7 @@ bool QueueDiagnosis::may_have_trouble(const QueueState& state,
 bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "not_empty") return queue_.state.messages() > 0;
   if (what == "loss") return !losses_.empty();
+  if (what == "read_error") return queue_.state.read_error != nullptr;
   // A stream is meant to grow, and to keep what nobody reads.
   if (queue_.state.stream && has_word(kTroubles, what)) return false;
   if (settings_.holds_discards && has_word(kTroubles, what)) return false;
@@ -121,6 +122,7 @@ bool QueueDiagnosis::is(std::string_view what) const {
 }
 
 std::string_view QueueDiagnosis::trouble() const {
+  if (is("read_error")) return "read_error";
   for (const std::string_view what : kTroubles) {
     if (!is(what) || (is_delay_queue() && what != "full" && what != "undeliverable")) continue;
     if (what != "no_consumer" || trend_.last_minute({Count::kGet, Count::kGetNoAck}) == 0)
@@ -276,6 +278,10 @@ std::string QueueDiagnosis::describe_state(const std::vector<ConsumerRow>& consu
 }
 
 std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumers) const {
+  if (const auto& failed = queue_.state.read_error) {
+    return format_text(failed->error->used_up() ? "why.read_waits" : "why.read_error",
+                       {{"error", failed->error->what}, {"n", failed->messages}});
+  }
   if (const auto& stream = queue_.state.stream) {
     const bool is_bounded = settings_.max_age_ms || settings_.max_length_bytes;
     return format_text(is_bounded ? "why.stream" : "why.endless_stream",

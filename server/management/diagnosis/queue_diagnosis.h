@@ -22,9 +22,9 @@ class QueueDiagnosis {
   QueueDiagnosis(const QueueRow& queue, Trend trend, std::int64_t unserved_ms,
                  std::vector<ReportedLoss> losses = {});
 
-  // Returns the first problem that applies: "full", "undeliverable", "paused", "stuck",
-  // "redelivers", "dead_letters", "no_consumer", "no_credit", "unmatched" or "grows". The result is
-  // empty if none does.
+  // Returns the first problem that applies: "read_error", "full", "undeliverable", "paused",
+  // "stuck", "redelivers", "dead_letters", "no_consumer", "no_credit", "unmatched" or "grows". The
+  // result is empty if none does.
   std::string_view trouble() const;
   // A quick test that needs no history and no details. If it is false, trouble() is empty.
   static bool may_have_trouble(const QueueState& state, const config::QueueSettings& settings);

@@ -70,7 +70,7 @@ type Queue = Resource &
     messages_waiting?: number;
     trouble:
       | '' | 'full' | 'undeliverable' | 'paused' | 'stuck' | 'redelivers' | 'dead_letters' | 'no_consumer' | 'unmatched'
-      | 'no_credit' | 'grows';
+      | 'no_credit' | 'grows' | 'read_error';
     severity: Severity | 'none';
     reason: string;
     may_send: boolean;

@@ -130,7 +130,9 @@ void mend(const std::string& directory, store::Disk& disk, const Clock& clock,
     if (!format.refusal.empty()) throw CheckError(format.refusal);
     // Without definitions there is nothing to mend.
     if (report->definitions.files > 0) {
-      const auto recovered = config::recover_copies(directory, config::known_migrations());
+      const auto recovered =
+          config::recover_copies(directory, config::known_migrations(),
+                                 config::DatabaseFiles::direct(), /*is_repair=*/true);
       for (const std::string& notice : recovered.notices) outcome.notices.push_back(notice);
     }
   }

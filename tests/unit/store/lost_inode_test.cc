@@ -15,9 +15,10 @@ namespace {
 // One of its files cannot be opened: its inode is damaged.
 class DiskWithABadFile final : public Disk {
  public:
-  DiskWithABadFile(Disk& disk, std::string name) : disk_(disk), name_(std::move(name)) {}
+  DiskWithABadFile(Disk& disk, std::string name, int code = EIO)
+      : disk_(disk), name_(std::move(name)), code_(code) {}
   DiskResult<std::unique_ptr<File>> open(const std::string& name, OpenMode mode) override {
-    if (name == name_) return disk_error("open", name, EIO);
+    if (name == name_) return disk_error("open", name, code_);
     return disk_.open(name, mode);
   }
   DiskFailure rename(const std::string& from, const std::string& to) override {
@@ -35,6 +36,7 @@ class DiskWithABadFile final : public Disk {
  private:
   Disk& disk_;
   const std::string name_;
+  const int code_;
 };
 
 class LostInode : public RecoveryTest {};
@@ -80,10 +82,9 @@ TEST_F(LostInode, SegmentsStayIfNeitherStateNorJournalCanBeRead) {
   put(1, records);
   DiskWithABadFile bad(disk_, journal_name(1).text());
   Segments segments(bad, [this] { return ++salt_; });
-  ASSERT_FALSE(recover(bad, segments, {}).has_error());
   const auto names = *disk_.list();
-  EXPECT_TRUE(std::any_of(names.begin(), names.end(),
-                          [](const std::string& name) { return name.ends_with(".damaged"); }));
+  EXPECT_TRUE(recover(bad, segments, {})->refusal);
+  EXPECT_EQ(*disk_.list(), names);
 }
 
 TEST_F(LostInode, OldStateThatNobodyCanOpenDoesNotStandInForADamagedOne) {
@@ -114,7 +115,7 @@ TEST_F(LostInode, OldStateThatNobodyCanOpenDoesNotStandInForADamagedOne) {
   EXPECT_EQ(loaded.state.queues[0].last_seq, 7u);
 }
 
-TEST_F(LostInode, JournalFileThatCanBeReadAgainSettlesNothingThatIsNewer) {
+TEST_F(LostInode, JournalFileThatComesBackSettlesNothingThatIsNewer) {
   {
     StoreRig rig(disk_);
     rig.queue(1).publish("needs the first file");
@@ -134,8 +135,10 @@ TEST_F(LostInode, JournalFileThatCanBeReadAgainSettlesNothingThatIsNewer) {
     if (std::find(before.begin(), before.end(), name) == before.end()) of_second = name;
   }
   {
-    DiskWithABadFile bad(disk_, of_second);
-    StoreRig rig(bad);
+    DiskWithABadFile unreadable(disk_, of_second);
+    EXPECT_THROW(StoreRig{unreadable}, StoreError);
+    DiskWithABadFile missing(disk_, of_second, ENOENT);
+    StoreRig rig(missing);
     rig.queue(1);
     rig.queue(2).publish("new");
     rig.settle_down();

@@ -136,9 +136,8 @@ TEST_F(PageSurvey, BrowsingADamagedPageCorrectsTheCounts) {
   for (const std::string& name : store_files(disk_)) {
     if (name.starts_with("segment-")) flip(disk_, name, 100);
   }
-  core().pages().for_each_page([this](const Page& page) {
-    rig().loop().read_page(1, page.location, [](const auto&, const auto&) {});
-  });
+  core().pages().for_each_page(
+      [this](const Page& page) { rig().loop().read_page(1, page.location, [](const auto&) {}); });
   rig().settle_down();
   EXPECT_LT(core().counts().ready, 2 * kMessages);
   remove_all_readable();

@@ -203,7 +203,7 @@ TEST(RecoveryCrash, JournalGoesOnBehindTheStateThoughNoFileIsLeft) {
   EXPECT_EQ(broker.drain(kQueue).size(), names.size());
 }
 
-TEST(RecoveryCrash, BlockThatTheDiskDoesNotGiveCostsOnlyItsMessages) {
+TEST(RecoveryCrash, BlockThatTheDiskDoesNotGiveEndsTheStartAndCostsNothing) {
   FakeDisk disk;
   std::vector<std::string> names;
   {
@@ -214,11 +214,9 @@ TEST(RecoveryCrash, BlockThatTheDiskDoesNotGiveCostsOnlyItsMessages) {
   // The first read of the journal and the one of its second block again.
   disk.fail({FakeDisk::Operation::kRead, 1});
   disk.fail({FakeDisk::Operation::kRead, 3});
+  EXPECT_THROW(SmallBroker{disk}, StoreError);
   SmallBroker broker(disk);
-  ASSERT_EQ(broker.damages().size(), 1u);
-  EXPECT_EQ(broker.damages()[0].offset, 80u);
-  EXPECT_NE(broker.damages()[0].what.find("read journal-"), std::string::npos);
-  names.erase(names.begin());
+  EXPECT_TRUE(broker.damages().empty());
   EXPECT_EQ(broker.drain(kQueue), names);
 }
 

@@ -161,7 +161,7 @@ void SmallBroker::execute(Queue& queue, Effects* effects) {
         queue_store_->page_out(queue.key, effect.page);
         break;
       case Effect::Kind::kPageIn:
-        queue_store_->page_in(queue.key, effect.page);
+        queue_store_->page_in(queue.key, effect.page, [](const ReadOutcome&) {});
         break;
       case Effect::Kind::kPageGone:
         queue_store_->page_gone(queue.key);

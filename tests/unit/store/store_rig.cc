@@ -47,7 +47,7 @@ void StoreRig::Queue::execute(Effects& effects) {
         rig.loop().page_out(key, effect.page);
         break;
       case Effect::Kind::kPageIn:
-        rig.loop().page_in(key, effect.page);
+        rig.page_in(key, effect.page);
         break;
       case Effect::Kind::kPageGone:
         rig.loop().page_gone(key);
@@ -142,6 +142,12 @@ void StoreRig::publish(std::string_view body, const std::vector<StoreId>& queues
     queue(id).execute(effects);
   }
   record.close();
+}
+
+void StoreRig::page_in(QueueKey key, PageNumber page) {
+  loop_->page_in(key, page, [=, this](const ReadOutcome& outcome) {
+    if (outcome.error) tasks_.emplace_back([=, this] { page_in(key, page); });
+  });
 }
 
 bool StoreRig::turn() {

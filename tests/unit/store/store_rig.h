@@ -56,6 +56,8 @@ class StoreRig {
   void remove(StoreId id);
   // One message for several queues.
   void publish(std::string_view body, const std::vector<StoreId>& queues);
+  // Repeats a failed read in the next turn.
+  void page_in(QueueKey key, PageNumber page);
   // Writes what was said to the journal; false if that could not be.
   bool turn();
   // Everything under way is done, and durable.

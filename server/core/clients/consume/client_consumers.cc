@@ -291,8 +291,9 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
     host->touch();
     if (stop && host->stop_hold().withholds_get(*stop)) return reply({{}, 0, 0, true});
     host->get({terms.no_ack, terms.frame_max,
-               [reply, terms, key = host->store_key(),
-                timeout_ms = host->ack_timeout_ms()](std::optional<queue::Got> got) {
+               [reply, terms, key = host->store_key(), timeout_ms = host->ack_timeout_ms()](
+                   std::optional<queue::Got> got, const auto* error) {
+                 if (error != nullptr) return reply({{*error}});
                  if (got && got->withheld)
                    return reply({{header_too_large_error(*got->message, terms.frame_max)}});
                  reply({{std::nullopt, std::move(got)}, key, timeout_ms});

@@ -13,6 +13,7 @@ namespace leveret::server {
 
 void GetRequests::add(Request request) {
   loop_.assert_home();
+  request.since = loop_.now();
   if (!waiting_.empty() || !try_answer(request)) waiting_.push_back(std::move(request));
 }
 
@@ -27,7 +28,19 @@ void GetRequests::serve() {
 
 void GetRequests::abandon() {
   loop_.assert_home();
-  for (const Request& request : std::exchange(waiting_, {})) request.answer(std::nullopt);
+  for (const Request& request : std::exchange(waiting_, {})) request.answer(std::nullopt, nullptr);
+}
+
+void GetRequests::refuse_overdue(const std::string& problem) {
+  loop_.assert_home();
+  constexpr MonotonicMs kPatienceMs = 5000;
+  const protocol::AmqpError error =
+      host_.identity().error(protocol::ReplyCode::kPreconditionFailed, problem.c_str());
+  while (!waiting_.empty() && loop_.now() - waiting_.front().since >= kPatienceMs) {
+    const Answer answer = std::move(waiting_.front().answer);
+    waiting_.pop_front();
+    answer(std::nullopt, &error);
+  }
 }
 
 bool GetRequests::take_first_fitting(const Request& request, std::optional<queue::Got>* got,
@@ -71,7 +84,7 @@ bool GetRequests::try_answer(const Request& request) {
     statistics.count(Count::kGetEmpty);
   }
   host_.execute(*effects);
-  request.answer(std::move(got));
+  request.answer(std::move(got), nullptr);
   return true;
 }
 

@@ -4,7 +4,9 @@
 #include <functional>
 #include <list>
 #include <optional>
+#include <string>
 
+#include "protocol/amqp_error.h"
 #include "queue/command_types.h"
 #include "queue/effects.h"
 
@@ -19,12 +21,13 @@ class QueueHost;
 // Home loop: that of the QueueHost which owns it.
 class GetRequests {
  public:
-  // The argument is empty if the queue has no message or no longer exists.
-  using Answer = std::function<void(std::optional<queue::Got>)>;
+  // The message is empty if the queue has none, no longer exists, or refuses with the error.
+  using Answer = std::function<void(std::optional<queue::Got>, const protocol::AmqpError*)>;
   struct Request {
     bool no_ack;
     std::uint32_t frame_max;
     Answer answer;
+    MonotonicMs since = 0;
   };
 
   GetRequests(Loop& loop, QueueHost& host) : loop_(loop), host_(host) {}
@@ -35,6 +38,9 @@ class GetRequests {
   void serve();
   // Answers all waiting requests without a message.
   void abandon();
+  // For a read error. It refuses the requests that have waited for seconds, because each of them
+  // holds up all channels of its connection.
+  void refuse_overdue(const std::string& problem);
   bool empty() const { return waiting_.empty(); }
 
  private:

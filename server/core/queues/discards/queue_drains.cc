@@ -81,6 +81,22 @@ void QueueDrains::skip_pages(QueueHost& host, queue::Purge* purge, std::uint64_t
   keeper_.count_not_kept(purge->count() - before);
 }
 
+// The client has asked for these messages to go, so it waits only briefly for a chance to keep
+// them.
+void QueueDrains::skip_unreadable(Drain& drain, QueueHost& host) {
+  constexpr MonotonicMs kPatienceMs = 2000;
+  const auto pages = queues_of(loop_).read_errors().pages_of(host);
+  if (pages.empty()) return;
+  drain.gives_up_at = std::min(drain.gives_up_at, loop_.now() + kPatienceMs);
+  if (loop_.now() < drain.gives_up_at) return;
+  const std::uint64_t before = drain.purge.count();
+  EffectsLease effects(loop_);
+  for (const queue::PageNumber page : pages) drain.purge.drop_unreadable(page, effects.get());
+  host.execute(*effects);
+  keeper_.count_not_kept(drain.purge.count() - before);
+  has_work_ |= drain.purge.count() > before;
+}
+
 void QueueDrains::proceed() {
   loop_.assert_home();
   has_work_ = false;
@@ -120,6 +136,7 @@ bool QueueDrains::advance(Drain& drain, QueueHost& host) {
     if (drain.rounds_left-- == 0 || host.counts().ready == 0) return true;
     drain.purge.extend();
   }
+  if (state == kAwaitsPage) skip_unreadable(drain, host);
   has_work_ |= state != kAwaitsPage;
   return false;
 }

@@ -56,11 +56,13 @@ class QueueDrains {
     int rounds_left = 0;  // for the messages that arrive during a deletion
     // Later drains of the same queue. They wait, so that each counts and labels its own messages.
     std::list<Drain> successors = {};
+    MonotonicMs gives_up_at = queue::kNever;  // on pages that cannot be read
   };
 
   // Returns true if the drain is complete.
   bool advance(Drain& drain, QueueHost& host);
   void skip_pages(QueueHost& host, queue::Purge* purge, std::uint64_t spared_bytes);
+  void skip_unreadable(Drain& drain, QueueHost& host);
   void finish(const Drain& drain, QueueHost* host);
 
   Loop& loop_;

@@ -43,17 +43,24 @@ class BalanceCheck : public std::enable_shared_from_this<BalanceCheck> {
       QueueHost* host = queues_of(home_).find(current_);
       const queue::Page* page = host == nullptr ? nullptr : host->core().pages().find_page(number);
       if (page == nullptr || page->resident || !page->stored) continue;
-      store_of(home_).read_page(
-          host->store_key(), page->location,
-          [self = shared_from_this(), number](const auto& messages, const auto& damages) {
-            if (QueueHost* same = queues_of(self->home_).find(self->current_))
-              self->note(*same, check_page(same->core().pages().find_page(number), messages),
-                         !damages.empty());
-            self->resume();
-          });
+      store_of(home_).read_page(host->store_key(), page->location,
+                                [self = shared_from_this(), number](const auto& read) {
+                                  if (QueueHost* same = queues_of(self->home_).find(self->current_))
+                                    self->note_page(*same, number, read);
+                                  self->resume();
+                                });
       return true;
     }
     return false;
+  }
+
+  void note_page(QueueHost& host, queue::PageNumber number,
+                 const queue::store::PageJobs::Read& read) {
+    if (!read.error)
+      return note(host, check_page(host.core().pages().find_page(number), read.messages),
+                  !read.damages.empty());
+    note(host, read.error->what, /*is_corruption=*/true);
+    found_.back().is_read_error = true;
   }
 
   void note(const QueueHost& host, std::string problem, bool is_corruption) {
@@ -75,7 +82,10 @@ class BalanceCheck : public std::enable_shared_from_this<BalanceCheck> {
 
 std::string Imbalance::text() const {
   return "queue '" + queue + "' in vhost '" + vhost + "' " +
-         (is_corruption ? "has a corrupt file: " : "is out of balance: ") + problem;
+         (is_read_error   ? "cannot "
+          : is_corruption ? "has a corrupt file: "
+                          : "is out of balance: ") +
+         problem;
 }
 
 void check_balance(Loop& home, std::vector<QueueId> queues, OnBalanceChecked then) {

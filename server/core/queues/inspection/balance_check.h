@@ -16,6 +16,7 @@ struct Imbalance {
   std::string queue;
   std::string problem;
   bool is_corruption = false;  // a page could not be read, so the counters are not to blame
+  bool is_read_error = false;  // and its file may be intact
 
   std::string text() const;
 };

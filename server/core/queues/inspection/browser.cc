@@ -70,7 +70,7 @@ void browse_batch(Loop& home, const QueueId& queue, queue::Cursor cursor, std::s
   };
   if (seen.page == nullptr) return answer(std::move(seen.entries));
   const auto read = [&home, queue, then, answer, cursor, page = seen.page->number,
-                     after = seen.after](std::vector<queue::LoadedMessage> loaded, const auto&) {
+                     after = seen.after](queue::store::PageJobs::Read found) {
     QueueHost* same = queues_of(home).find(queue);
     if (same == nullptr) return then(std::nullopt);
     // If the page is no longer the next thing, its messages may have moved during the read.
@@ -78,7 +78,8 @@ void browse_batch(Loop& home, const QueueId& queue, queue::Cursor cursor, std::s
     queue::Cursor again = before;
     const queue::Page* next = same->core().view().look(&again, 1).page;
     if (next == nullptr || next->number != page) return then(BrowsedBatch{{}, before});
-    answer(same->core().view().still_ready(page, after, std::move(loaded)));
+    if (found.error) return then(BrowsedBatch{{}, before, false, found.error->what});
+    answer(same->core().view().still_ready(page, after, std::move(found.messages)));
   };
   store_of(home).read_page(host->store_key(), seen.page->location, read);
 }
@@ -111,7 +112,9 @@ void QueueBrowser::claim_memory() {
 std::vector<queue::Entry> QueueBrowser::next() {
   if (!claim_) claim_memory();
   std::vector<queue::Entry> entries;
+  int retries_left = 10;
   for (bool more = !held_after_; more && entries.empty();) {
+    std::string read_error;
     with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
       if (host.stream() != nullptr) {
         const std::uint64_t end = host.stream()->log().frontier().end;
@@ -124,10 +127,14 @@ std::vector<queue::Entry> QueueBrowser::next() {
                      entries = std::move(batch->entries);
                      cursor_ = batch->next;
                      more = !batch->is_end;
+                     read_error = batch->read_error;
                      done(true);
                    });
     });
     if (stream_end_) return next_of_stream();
+    if (read_error.empty()) continue;
+    if (retries_left-- == 0) throw std::runtime_error("cannot " + read_error);
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   return entries;
 }

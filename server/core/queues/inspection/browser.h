@@ -21,6 +21,7 @@ struct BrowsedBatch {
   std::vector<queue::Entry> entries;  // They have one priority. There may be none before the end.
   queue::Cursor next;
   bool is_end = false;
+  std::string read_error = {};  // If it is not empty, the same step may be tried again later.
 };
 // One step through the ready messages of a queue that is not a stream: up to `most` of them, or one
 // page. then() runs on `home`, the queue's loop, at once or later. Empty: the queue is gone.

@@ -13,6 +13,7 @@
 #include "exchange/content/costly_rule.h"
 #include "protocol/base/ids.h"
 #include "queue/queue_counts.h"
+#include "queue/store/read_outcome.h"
 #include "server/core/counters/flow_counts.h"
 #include "server/core/counters/series.h"
 
@@ -69,6 +70,7 @@ struct QueueState {
   std::shared_ptr<const StreamState> stream;
   std::shared_ptr<const QueueLosses> losses;  // null if the queue has dropped nothing
   RuleMisses rule_misses;                     // of its consumers
+  std::shared_ptr<const queue::store::ReadOutcome> read_error;  // see ReadErrors::first_of()
   QueueHistory history;
 
   std::uint64_t messages() const { return depth.ready + depth.unacked; }

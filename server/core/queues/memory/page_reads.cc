@@ -1,6 +1,7 @@
 #include "server/core/queues/memory/page_reads.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "server/core/durability/turn_journal.h"
@@ -19,7 +20,12 @@ void PageReads::request(QueueHost& host, queue::PageNumber page) {
     paging_of(loop_).measure();
     if (!is_too_early(host, *wanted) && try_start(host, *wanted, 0)) return;
   }
-  waiting_.push_back({host.id(), page, loop_.now()});
+  enqueue(host.id(), page);
+}
+
+void PageReads::enqueue(const QueueId& queue, queue::PageNumber page) {
+  loop_.assert_home();
+  waiting_.push_back({queue, page, loop_.now()});
   timer_.run_by(loop_.now() + 1);
 }
 
@@ -46,7 +52,9 @@ bool PageReads::try_start(QueueHost& host, const queue::Page& page, MonotonicMs 
       page.memory_to_read(), is_flowing,
       !host.is_awaited() || (is_flowing && is_certain) ? reserves : kNone);
   if (!claim && is_flowing && waited_ms >= kStarvingMs) paging_of(loop_).note_starving_client();
-  if (claim) store_of(loop_).page_in(host.store_key(), page.number, claim);
+  const auto note = std::bind_front(&ReadErrors::note, &queues_of(loop_).read_errors(),
+                                    ReadErrors::Place{host.id(), page.number});
+  if (claim) store_of(loop_).page_in(host.store_key(), page.number, note, claim);
   if (claim && !host.is_awaited()) {
     background_ = claim;
     background_at_ = loop_.now();

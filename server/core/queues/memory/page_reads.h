@@ -23,6 +23,8 @@ class PageReads {
 
   // For a kPageIn. May be called in the middle of a queue's command.
   void request(QueueHost& host, queue::PageNumber page);
+  // The same without an immediate attempt. The queue or the page may be gone.
+  void enqueue(const QueueId& queue, queue::PageNumber page);
 
  private:
   struct Request {

@@ -25,6 +25,13 @@ Queues:
     query:
       keep: boolean=true With false, the messages do not go to the queue `leveret.discarded`.
     204: *removed
+  POST /api/queues/{vhost}/{queue}/skip-unreadable:
+    summary: Give up the messages of one failing read
+    description: It reads once more, and counts what is still unreadable as a loss. It needs `read` permission on the queue.
+    query:
+      dry_run: boolean=false Only tells how many messages it would cost at most.
+    200: SkippedMessages
+    400: Error The queue has no read error, or another node has the file.
   PUT /api/queues/{vhost}/{queue}/pause: {summary: Pause the deliveries of a queue, 204: empty}
   PUT /api/queues/{vhost}/{queue}/resume: {summary: Resume a paused queue, 204: empty, 400: Error A policy pauses the queue.}
 

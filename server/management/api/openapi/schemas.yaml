@@ -300,6 +300,10 @@ TransferResult:
   also_consumed: integer The number of moved messages that expired or were dropped in the source queue during the move.
   messages_ready: integer The number of ready messages that are left in the source queue.
   destinations: [{queue: string, matched: integer, done: integer, consumers: integer, problem: string Why messages stayed in the source.}]
+SkippedMessages:
+  file: string
+  read_error: string
+  messages: integer The number of lost messages.
 MessageGroups:
   group_count: integer
   complete: boolean False if counting took more than 20 seconds, or found more than 100,000 groups.

@@ -131,6 +131,24 @@ void remove_messages(const Invocation& call) {
   report_action(call, "remove", request_action(call, "remove", count, call.has("dry-run")));
 }
 
+void skip_unreadable(const Invocation& call) {
+  const auto ask = [&call](bool is_dry_run) {
+    const auto path = fmt::format("queues/{{v}}/{{1}}/skip-unreadable?dry_run={}", is_dry_run);
+    return JsonFields::parse(call.ask("POST", path).body);
+  };
+  if (call.has("dry-run") || needs_confirmation(call)) {
+    const JsonFields plan = ask(true);
+    const std::string cost =
+        fmt::format("Queue '{}' cannot {}. Skipping loses at most {}.", call.words[1],
+                    plan.text_or("read_error"), count_of(plan.integer("messages"), "message"));
+    if (call.has("dry-run")) return print_out("{}\n", cost);
+    confirm(cost + " Skip?");
+  }
+  const JsonFields done = ask(false);
+  print_out("Skipped {} in {}\n", count_of(done.integer("messages"), "message"),
+            done.text_or("file"));
+}
+
 void purge_queue(const Invocation& call) {
   if (needs_confirmation(call)) {
     const std::int64_t ready =
@@ -252,6 +270,15 @@ CommandGroup message_commands() {
                    kYesOption},
        .announcement = "Purging queue '{1}' in vhost '{v}'",
        .run = purge_queue},
+      {.usage = "skip_unreadable QUEUE",
+       .summary = "Give up messages that the disk cannot read",
+       .description = "Use it if a queue or stream has a lasting read error. It reads the failing "
+                      "page once more, and counts what is still unreadable as lost. On a terminal, "
+                      "it asks first.",
+       .example = "skip_unreadable orders --dry-run",
+       .options = {{"dry-run", "", "Only show the error, and how many messages are at stake."},
+                   kYesOption},
+       .run = skip_unreadable},
   };
   return {"Messages", std::move(commands)};
 }

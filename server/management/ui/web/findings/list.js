@@ -10,7 +10,7 @@ const KEYS_IN_ROW = 3;
 const KEY_SHOWN = 48;
 // The problems that have a badge in the list of queues.
 const QUEUE_TROUBLES =
-  /^(full|undeliverable|paused|stuck|redelivers|dead_letters|no_consumer|no_credit|unmatched|grows)$/;
+  /^(read_error|full|undeliverable|paused|stuck|redelivers|dead_letters|no_consumer|no_credit|unmatched|grows)$/;
 
 /** @param {FullFinding} it */
 function subjectOf(it) {

@@ -52,6 +52,8 @@ function queueSteps(it) {
     case 'queue_deleted':
     case 'undeliverable':
       return [consumer, tab('step.settings', 'settings')];
+    case 'read_error':
+      return hasTag('administrator') && open('step.log', 'node', { tab: 'log' });
     case 'paused':
       return it.policy ? open('step.policies', 'policies') : button(t('step.resume'), () => resume(it));
     case 'dead_letters':
