@@ -64,7 +64,7 @@ bool ElementFilter::element_meets(const IndexCondition& condition, const Element
   for (std::size_t i = first; i < end && budget.spend(work); ++i) {
     const TextStack::Scope scope(message_.texts());
     const Value value = function ? compute(*function, tested[i], message_) : tested[i];
-    if (meets_condition(value, condition, budget)) return true;
+    if (value.is_unread() || meets_condition(value, condition, budget)) return true;
   }
   return false;
 }
