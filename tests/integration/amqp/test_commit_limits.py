@@ -98,7 +98,8 @@ def test_a_stomp_worker_retries_into_a_queue_that_is_above_the_limit_of_its_poli
     node = start_node()
     channel, client = node.amqp(), node.stomp()
     fill(channel, channel.queue("jobs", durable=True), range(5))
-    node.api("PUT", "policies/%2F/p", {"pattern": "jobs", "definition": {"max-length": 1, "overflow": "reject-publish"}})
+    node.api("PUT", "policies/%2F/p", {"pattern": "jobs",
+                                       "definition": {"max-length": 1, "overflow": "reject-publish"}})
     client.subscribe("/amq/queue/jobs", ack="client-individual", **{"prefetch-count": 1})
     client.send("BEGIN", transaction="t")
     client.send("ACK", id=client.message()["ack"], transaction="t")

@@ -49,8 +49,9 @@ def test_routers_bindings_and_consumers_read_the_same_forms(channel, name, form)
     assert channel.delivery().body == body
 
 
-@pytest.mark.parametrize("charset", ["Shift_JIS", "sjis", "shiftjis", "MS_Kanji", "csShiftJIS", "cp932", "shift_jisx0213",
-                                     "shift_jis_2004", "johab", "cp1361", "euc-jp", "iso-2022-jp", "big5", "gbk"])
+@pytest.mark.parametrize("charset", [
+    "Shift_JIS", "sjis", "shiftjis", "MS_Kanji", "csShiftJIS", "cp932", "shift_jisx0213",
+    "shift_jis_2004", "johab", "cp1361", "euc-jp", "iso-2022-jp", "big5", "gbk"])
 def test_escapes_work_in_east_asian_charsets(channel, name, charset):
     exchange = channel.exchange(name("e"), "fanout")
     # In Shift_JIS, the second character ends with the byte of a backslash.
