@@ -128,7 +128,7 @@ def test_a_get_that_waits_is_answered_when_its_queue_fills_up(node):
     worker, getter = start_worker(node), node.amqp()
     getter.queue("short", durable=True, arguments={"x-max-length": 8})
     begin_stop(node)
-    assert getter.call("basic.get", queue="short").name == "basic.get-empty"
+    assert getter.get("short") is None
     fill(worker, "short", [0])
     getter.send("basic.get", queue="short", no_ack=True)
     fill(worker, "short", range(1, 8))
