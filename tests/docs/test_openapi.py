@@ -239,6 +239,7 @@ def test_every_operation_answers_as_described(api):
     client.send("GET exchanges/{vhost}/{exchange}?" + DETAILS, names={"exchange": "in"})
     client.send("GET queues/{vhost}/{queue}", names={"queue": "missing"}, fails=True)
     client.send("GET health/checks/port-listener/{port}", names={"port": 1}, fails=True)
+    client.send("POST queues/{vhost}/{queue}/skip-unreadable", fails=True)
     client.send_unused("PUT", "POST")
 
     client.send("DELETE connections/{connection}")
