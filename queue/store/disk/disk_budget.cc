@@ -37,10 +37,11 @@ bool DiskBudget::fits_journal(std::uint64_t total) const {
 }
 
 bool DiskBudget::fits_commit(std::uint64_t bytes, std::uint64_t total) const {
-  // With copy-on-write, the room in a file may not exist. The reserve can make up for this much.
+  // With copy-on-write, the room in a file may not exist. A complete reserve can lend this much,
+  // and keeps the rest for acknowledgements.
   constexpr std::uint64_t kLentBytes = std::uint64_t{64} * 1024;
   if (total <= std::max(journal_.room() / 2, journal_.next_room()) &&
-      (!copies_on_write_ || total <= kLentBytes))
+      (!copies_on_write_ || (total <= kLentBytes && journal_.reserve().whole())))
     return true;
   if (is_full()) return false;
   // The other claims count twice, because each may leave the rest of a file unused.

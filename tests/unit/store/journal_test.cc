@@ -70,6 +70,17 @@ TEST_F(JournalTest, ABatchGetsTheUnusedSpaceOfBothFilesOnAFullDisk) {
   EXPECT_EQ(after_power_cut(), "1:m 3:mmmmmmmm");
 }
 
+TEST_F(JournalTest, SmallCommitsDoNotUseUpTheReserveOfADiskThatCopiesOnWrite) {
+  disk_.set_copies_on_write(true);
+  Journal journal(disk_, {kFileBytes, [this] { return salt_++; }, 8 * kFileBytes}, 1);
+  const DiskBudget budget(disk_, journal, kFileBytes);
+  ASSERT_TRUE(journal.prepare());
+  disk_.set_capacity(disk_.bytes_used());
+  EXPECT_TRUE(budget.has_room(DiskUse::kCommit, 100));
+  journal.reserve().lend(Reserve::For::kRecords, 100, [] { return true; });
+  EXPECT_FALSE(budget.has_room(DiskUse::kCommit, 100));
+}
+
 TEST_F(JournalTest, SpaceThatWasSetAsideIsGivenBack) {
   Journal journal(disk_, {kFileBytes, [this] { return salt_++; }, kFileBytes}, 1);
   ASSERT_TRUE(journal.set_aside(100 * kFileBytes));
