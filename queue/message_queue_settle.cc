@@ -264,7 +264,8 @@ void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> mes
   const std::uint64_t ready_before = parts_.ready.size();
   const auto loaded = parts_.paged.page_loaded(number, std::move(messages), now,
                                                parts_.deduplication.get(), effects);
-  departures_.count_discard({.count = ready_before - parts_.ready.size(), .because = because});
+  departures_.count_discard(
+      {.count = ready_before - parts_.ready.size(), .because = because, .can_be_kept = false});
   // A message that the disk has lost must not block its group.
   if (parts_.selection && parts_.ready.size() < ready_before) parts_.selection->sweep();
   if (loaded != PagedMessages::Loaded::kInVain) expire(now, effects);

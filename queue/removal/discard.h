@@ -21,6 +21,7 @@ struct Discard {
   // Completes "They were dropped, because ..." if the reason alone says too little. It must be a
   // string literal.
   std::string_view because = {};
+  bool can_be_kept = true;  // False: no report may point to leveret.discarded.
 
   bool is_like(const Discard& other) const {
     return reason == other.reason && intended == other.intended &&

@@ -121,6 +121,7 @@ void QueueHost::report_discards() {
     if (is_deletion && stream_) continue;
     if (is_deletion && forced_because_ != nullptr) {
       what.because = forced_because_;
+      what.can_be_kept = core_.departures().keeps(what.reason);
       what.intended = settings().expected_discards[index_of(what.reason)];
       statistics_.losses().discards.add(what);
       continue;

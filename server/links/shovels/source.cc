@@ -118,7 +118,8 @@ void ShovelSource::note_end(std::size_t dropped) {
   const Discard lost{
       .reason = DiscardReason::kQueueDeleted,
       .count = dropped + progress_.remote_ready.exchange(0),
-      .because = "the source broker deleted the shovel's temporary queue with its connection"};
+      .because = "the source broker deleted the shovel's temporary queue with its connection",
+      .can_be_kept = false};
   if (lost.count == 0) return;
   context_.services.loops.control().part<LossRegister>().record(
       {context_.parameter.vhost, "shovel", context_.parameter.name}, {&lost, 1});

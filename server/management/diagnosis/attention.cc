@@ -134,7 +134,8 @@ Finding of_loss(const LossSite& site, const ReportedLoss& loss, const QueueLosse
           .weight = loss.count(),
           .lost = loss.count(),
           .reason = config::kDiscardReasonNames.at(index_of(loss.what.reason)),
-          .age_ms = loss.age_ms};
+          .age_ms = loss.age_ms,
+          .can_be_kept = loss.what.can_be_kept};
 }
 
 void add_queue_losses(Findings& all, const QueueRow& queue, const QueueDiagnosis& diagnosis,

@@ -30,6 +30,7 @@ struct Finding {
   std::int64_t lost = 0;              // messages; 0 if the finding is not about loss
   std::string_view reason = {};       // of a loss; see config::DiscardReason
   std::int64_t age_ms = 0;            // of the latest lost message
+  bool can_be_kept = true;            // see Discard
   bool is_deleted = false;            // the object that has lost messages no longer exists
 
   // What helps with the next step. Each is null or empty where it does not apply.

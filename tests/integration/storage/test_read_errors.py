@@ -143,6 +143,7 @@ def test_a_skip_costs_only_the_unreadable_message_and_counts_it(site):
     assert "Skipped 1 message in segment-" in site.ctl("skip_unreadable", "q")
     assert numbers(consumer, COUNT - 1) == [number for number in range(COUNT) if number != 50]
     assert "an operator skipped" in site.ctl("attention")
+    assert "restore_discarded" not in site.ctl("attention")
 
 
 @BOTH_ERRORS

@@ -181,7 +181,8 @@ void SocketWatchdog::discard_unsent() {
     return std::min(count, (count * bytes + noted->bytes - 1) / noted->bytes);
   };
   if (const std::uint64_t replies = left_of(noted->messages.replies); replies > 0)
-    discard(*connection_.client().vhost(), "", {.count = replies, .because = because});
+    discard(*connection_.client().vhost(), "",
+            {.count = replies, .because = because, .can_be_kept = false});
   const std::span<const QueueId> deliveries = noted->messages.deliveries;
   std::map<QueueId, std::uint64_t> counts;
   for (const QueueId& queue : deliveries.last(left_of(deliveries.size()))) ++counts[queue];
@@ -190,7 +191,7 @@ void SocketWatchdog::discard_unsent() {
       if (host.stream() != nullptr) return;
       const std::uint64_t lost = std::min(found, host.core().departures().balance().acknowledged);
       host.core().departures().count_as_discarded(lost);
-      discard(host, {.count = lost, .because = because});
+      discard(host, {.count = lost, .because = because, .can_be_kept = false});
     });
   }
 }

@@ -35,7 +35,8 @@ void discard(const VhostView& vhost, std::string_view exchange, const Discard& w
 void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what);
 // For what is on its way when such a consumer leaves. That is intended only in a temporary queue.
 inline constexpr Discard kConsumerHasLeft{
-    .because = "a consumer that does not use acks left before they were sent"};
+    .because = "a consumer that does not use acks left before they were sent",
+    .can_be_kept = false};
 // At a stop: counts the messages that the queue has not stored.
 void discard_transient(QueueHost& queue);
 

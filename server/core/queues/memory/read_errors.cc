@@ -125,7 +125,9 @@ void ReadErrors::skip(QueueHost& host, const queue::store::OnReadOutcome& then) 
     if (QueueHost* same = queues_of(loop_).find(place.queue); same != nullptr && !outcome.error) {
       // A queue counts what its page has lost.
       if (place.page == 0 && outcome.messages > 0)
-        discard(*same, {.count = outcome.messages, .because = queue::store::kSkippedUnreadable});
+        discard(*same, {.count = outcome.messages,
+                        .because = queue::store::kSkippedUnreadable,
+                        .can_be_kept = false});
       same->report_discards();
       // Only a saved state makes the skip of a page permanent.
       journal_of(loop_).commit_point().store().save_state(/*always=*/true);

@@ -56,14 +56,15 @@ std::string as_kept(std::string text) {
 void write_finding(JsonWriter& out, Call& call, const Finding& finding) {
   out.field("severity", name_of(finding.severity)).field("trouble", finding.trouble);
   out.field("kind", finding.kind).field("vhost", finding.vhost).field("name", finding.name);
-  const bool is_kept = finding.lost > 0 && sees_discarded_messages(call, finding.vhost);
+  const bool is_kept =
+      finding.lost > 0 && finding.can_be_kept && sees_discarded_messages(call, finding.vhost);
   out.field("text", is_kept ? as_kept(finding.text()) : finding.text())
       .field("loss", finding.lost > 0);
   if (finding.lost > 0) {
     out.field("lost", finding.lost).field("reason", finding.reason);
     out.field("last_at", call.node.clock().wall_ms() - finding.age_ms);
     out.field("deleted", finding.is_deleted);
-    if (is_kept && finding.kind != "shovel") out.field("kept", true);
+    if (is_kept) out.field("kept", true);
   }
   if (finding.consumer != nullptr && call.sees(*finding.consumer))
     out.field("connection", finding.consumer->name);
