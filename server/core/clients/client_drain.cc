@@ -35,15 +35,7 @@ void ClientDrain::close(MonotonicMs limit_ms, Then then) {
 }
 
 void ClientDrain::enter(Stage stage) {
-  // While other clients finish, queues keep wide margins. They use those up for the last jobs.
-  constexpr MonotonicMs kRestartMs = 300'000;
-  constexpr MonotonicMs kHandoverMs = 30'000;
-  constexpr MonotonicMs kQuickRestartMs = 10'000;
-  StopTerms terms{kQuickRestartMs, /*room_percent=*/75, handover_bytes_, !follower_};
-  if (stage == Stage::kJobs) {
-    terms.absence_ms = handover_bytes_ == 0 ? kRestartMs : kHandoverMs;
-    terms.room_percent = 25;
-  }
+  const StopTerms terms{stage != Stage::kJobs, handover_bytes_, !follower_};
   question_ = {stage, std::make_shared<StopTerms>(terms), {}, {}};
   polls_ = idle_polls_ = 0;
   began_at_ = progress_at_ = control_.now();

@@ -114,13 +114,29 @@ def test_messages_that_cannot_wait_are_delivered(node, no_ack):
     assert jobs_after_restart(node) == "234"
 
 
-@pytest.mark.parametrize("limits", [{"max-length": 3}, {"max-length": 1000, "message-ttl": 3_600_000}])
+@pytest.mark.parametrize("limits", [{"max-length": 3}, {"max-length": 1000, "message-ttl": 200_000},
+                                    {"expires": 200_000}])
 def test_a_limit_that_threatens_no_job_starts_none(node, limits):
     worker = start_worker(node)
     Api(node.daemon)("PUT", "policies/%2F/p", {"pattern": "jobs", "definition": limits})
     begin_stop(node)
     worker.ack(2, multiple=True)
     worker.connection.closed_with(320, timeout=60)
+    assert jobs_after_restart(node) == "234"
+
+
+def test_a_stored_job_does_not_hold_back_the_transient_message_behind_it(node):
+    worker, other = start_worker(node), node.amqp()
+    fill(other, other.queue("mixed", durable=True), range(2))
+    other.publish("", "mixed", b"2")
+    other.call("basic.qos", prefetch_count=1)
+    other.consume("mixed")
+    begin_stop(node)
+    for body in (b"0", b"1", b"2"):
+        job = other.delivery(timeout=60)
+        assert job.body == body
+        other.ack(job.delivery_tag)
+    worker.ack(2, multiple=True)
     assert jobs_after_restart(node) == "234"
 
 

@@ -13,6 +13,24 @@ namespace {
 
 constexpr MonotonicMs kStopReviewMs = 10;
 
+struct StopMargins {
+  // A message that arrives during the stop is withheld only if it lasts this long.
+  MonotonicMs arrival_ms;
+  // The same for an older one, which an immediate stop would not have delivered either.
+  MonotonicMs backlog_ms;
+  // Withheld messages may take this much of the room that a length limit has left. The rest is for
+  // publishers that reconnect before the consumers do.
+  std::uint64_t room_percent;
+};
+
+StopMargins margins_for(const StopTerms& terms) {
+  constexpr StopMargins kRestart{300'000, 10'000, 25};
+  constexpr StopMargins kHandover{30'000, 10'000, 25};
+  constexpr StopMargins kFinal{8000, 1000, 75};
+  if (terms.is_final) return kFinal;
+  return terms.handover_bytes == 0 ? kRestart : kHandover;
+}
+
 bool fits_share_of_room(std::optional<std::int64_t> limit, std::uint64_t at_start,
                         std::uint64_t now, std::uint64_t percent) {
   if (!limit || now <= at_start) return true;
@@ -95,29 +113,38 @@ void StopHold::set_withholding(bool withholds) {
 bool StopHold::can_wait(Size more) const {
   const QueueIdentity& identity = host_.identity();
   if (identity.store_id == 0 || (identity.auto_delete && !terms_.stops_broker)) return false;
+  const StopMargins margins = margins_for(terms_);
   if (StreamHost* stream = host_.stream()) {
     const config::QueueSettings& retention = stream->log().settings();
-    return arrivals_.bytes == 0 || (retention.max_age_ms.value_or(INT64_MAX) > terms_.absence_ms &&
+    return arrivals_.bytes == 0 || (retention.max_age_ms.value_or(INT64_MAX) > margins.arrival_ms &&
                                     fits_share_of_room(retention.max_length_bytes, 0,
-                                                       arrivals_.bytes, terms_.room_percent));
+                                                       arrivals_.bytes, margins.room_percent));
   }
   const config::QueueSettings& settings = host_.settings();
-  if (settings.expires_ms.value_or(INT64_MAX) <= terms_.absence_ms) return false;
-
-  // The stop has not caused an older backlog, so only its next message counts.
   const queue::QueueCounts counts = host_.counts();
   const queue::Entry* next = counts.ready == 0 ? nullptr : host_.core().front();
-  const MonotonicMs first_expiry =
-      std::min(arrivals_.first_expiry, next == nullptr ? queue::kNever : next->expires_at);
-  const bool has_transient =
-      arrivals_.has_transient ||
-      (next == nullptr ? counts.ready > host_.statistics().persistent() : !next->appended);
-  return first_expiry > loop_.now() + terms_.absence_ms &&
-         (!has_transient || fits_handover(more.bytes)) &&
+  return !expires_too_soon(next) && (!has_transient(next) || fits_handover(more.bytes)) &&
          fits_share_of_room(settings.max_length, ready_at_start_.count, counts.ready + more.count,
-                            terms_.room_percent) &&
+                            margins.room_percent) &&
          fits_share_of_room(settings.max_length_bytes, ready_at_start_.bytes,
-                            counts.ready_bytes + more.bytes, terms_.room_percent);
+                            counts.ready_bytes + more.bytes, margins.room_percent);
+}
+
+bool StopHold::expires_too_soon(const queue::Entry* next) const {
+  const StopMargins margins = margins_for(terms_);
+  return arrivals_.first_expiry <= loop_.now() + margins.arrival_ms ||
+         (next != nullptr && next->expires_at <= loop_.now() + margins.backlog_ms) ||
+         (arrivals_.bytes > 0 &&
+          host_.settings().expires_ms.value_or(INT64_MAX) <= margins.arrival_ms);
+}
+
+bool StopHold::has_transient(const queue::Entry* next) const {
+  if (arrivals_.has_transient) return true;
+  // At the end, no stored job begins for the sake of an older message behind it.
+  if (terms_.is_final && next != nullptr) return !next->appended;
+  const queue::QueueCounts counts = host_.counts();
+  return counts.ready > 0 &&
+         counts.ready + counts.unacked + counts.dead > host_.statistics().persistent();
 }
 
 bool StopHold::fits_handover(std::uint64_t more_bytes) const {

@@ -13,11 +13,8 @@ class QueueHost;
 
 // What a queue may assume about the stop of its consumers.
 struct StopTerms {
-  // The consumers may be away for this long. A message that expires earlier is not withheld.
-  MonotonicMs absence_ms = 0;
-  // Withheld messages may take this much of the room that a length limit has left. The rest is for
-  // publishers that reconnect before the consumers do.
-  std::uint64_t room_percent = 0;
+  // The stop will not wait for a job that begins now. Queues then use narrower margins.
+  bool is_final = false;
   // The bytes of transient messages that the next leader gets, for all queues. 0: a single broker.
   std::uint64_t handover_bytes = 0;
   // False: an auto-delete queue is deleted when these consumers leave.
@@ -53,6 +50,8 @@ class StopHold {
   void set_withholding(bool withholds);
   // `more` is about to arrive.
   bool can_wait(Size more) const;
+  bool expires_too_soon(const queue::Entry* next) const;
+  bool has_transient(const queue::Entry* next) const;
   bool fits_handover(std::uint64_t more_bytes) const;
 
   Loop& loop_;
