@@ -87,6 +87,9 @@ TEST(StreamRetention, SurvivesAPowerCutAtEachStepOfASplit) {
     try {
       Process first(disk, random);
       first.append(12, 40'000);
+      // A split can only cut at an index entry, and the newest entries are not synced.
+      const auto names = *disk.list();
+      for (const std::string& name : names) (*disk.open(name, Disk::OpenMode::kReadWrite))->sync();
       disk.crash_after(step);
       first.apply(size_limit(200'000));
       was_cut = false;
