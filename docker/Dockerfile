@@ -37,6 +37,7 @@ RUN apt-get update -qq && \
 COPY docker/entrypoint.sh /usr/local/bin/leveret-entrypoint
 COPY --from=build /src/build/release/server/leveret /src/build/release/server/leveretctl /usr/local/bin/
 COPY --from=build /src/build/release/server/engine-licences.txt /usr/share/doc/leveret/
+COPY --from=build /usr/share/doc/libre2-dev/copyright /usr/share/doc/leveret/copyright.re2
 # A library that is missing from the list above shows here, and not when the container starts.
 RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version && \
     for name in rabbitmqctl rabbitmq-diagnostics rabbitmq-plugins rabbitmqadmin; do \
