@@ -89,7 +89,17 @@ void ClientContext::open_vhost(const std::string& vhost, std::string client_name
   const auto question = [info](Control& control, const Reply<Answer>& reply) {
     reply(control.loop, control.connections.open(info));
   };
-  ask_control<Answer>(connection_, question, answered);
+  ask_control<Answer>(connection_, question, [this, question, answered](const Answer& answer) {
+    if (!answer.error) return answered(answer);
+    // A client can see its connection end before the control loop does, because a loop sends its
+    // mail last. So a refusal is final only after that mail has arrived.
+    const auto await_closes = [](Control& control, const Reply<Done>& reply) {
+      round_trip_to_all(control.loop, [reply](Loop& back) { reply(back, {}); });
+    };
+    ask_control<Done>(connection_, await_closes, [this, question, answered](Done) {
+      ask_control<Answer>(connection_, question, answered);
+    });
+  });
 }
 
 bool ClientContext::find_vhost(const std::string& vhost) {

@@ -35,9 +35,7 @@ bool WriterOrder::has_messages_under_way() const {
 
 void WriterOrder::fence(std::function<void()> then) {
   loop_.assert_home();
-  gather<Done>(
-      loop_, [](Loop&) { return std::vector<Done>(); },
-      [then = std::move(then)](Loop&, const std::vector<Done>&) { then(); });
+  round_trip_to_all(loop_, [then = std::move(then)](Loop&) { then(); });
 }
 
 // The end of a round wakes all loops, so it is rare unless somebody waits for it.

@@ -73,4 +73,12 @@ void round_trip(Loop& from, std::uint16_t to, Then then) {
       [then](Loop& back, Done) { then(back); });
 }
 
+// The same with every loop but the control loop.
+template <typename Then>
+void round_trip_to_all(Loop& from, Then then) {
+  gather<Done>(
+      from, [](Loop&) { return std::vector<Done>(); },
+      [then](Loop& back, const std::vector<Done>&) { then(back); });
+}
+
 }  // namespace leveret::server

@@ -278,9 +278,8 @@ void RunningCommit::await_originals() {
   if (duplicates == kNone) return write();
   if (duplicates == kOfUnwritten) return write_apart();
   // A loop writes its records before it answers.
-  gather<Done>(
-      loop_, [](Loop&) { return std::vector<Done>(); },
-      [self = shared_from_this()](Loop&, const auto&) { self->after_sync(&RunningCommit::write); });
+  round_trip_to_all(
+      loop_, [self = shared_from_this()](Loop&) { self->after_sync(&RunningCommit::write); });
 }
 
 // Two commits may have each other's originals, so neither can wait before it writes its messages.

@@ -30,12 +30,10 @@ void DuplicateConfirms::begin_round() {
   std::set<std::uint16_t> all;
   for (std::uint16_t i = 0; i < loop_.loops().count(); ++i) all.insert(i);
   const auto await_own_publishes = [](Loop& there, const Reply<Done>& reply) {
-    gather<Done>(
-        there, [](Loop&) { return std::vector<Done>(); },
-        [reply](Loop& same, const auto&) {
-          queues_of(same).duplicate_confirms().claiming().when_ended(
-              [&same, reply] { reply(same, {}); });
-        });
+    round_trip_to_all(there, [reply](Loop& same) {
+      queues_of(same).duplicate_confirms().claiming().when_ended(
+          [&same, reply] { reply(same, {}); });
+    });
   };
   ask_each<Done>(loop_, all, await_own_publishes, [this](Loop&, const auto&) { end_round(); });
 }
