@@ -134,7 +134,8 @@ class Broker {
   void announce_stop();
   void begin_drain();
   void request_stop();
-  void wait_for_links(MonotonicMs deadline);
+  void wait_for_links(MonotonicMs deadline, const std::function<void()>& then);
+  void stop_last_shovels(MonotonicMs deadline);
   void close_connections();
   // Checks the balance of all queues first, if the environment asks for that.
   void finish_stop();

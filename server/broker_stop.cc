@@ -23,6 +23,7 @@ namespace {
 
 // With the default drain and the wait for confirms, these stay below Docker's ten seconds.
 constexpr MonotonicMs kLinksStopMs = 2500;
+constexpr MonotonicMs kLastShovelsMinMs = 500;
 // Clients have this long to answer connection.close. During a handover, all others wait for them.
 constexpr MonotonicMs kCloseAnswerMs = 500;
 constexpr MonotonicMs kHandoverCloseAnswerMs = 100;
@@ -106,20 +107,40 @@ void Broker::request_stop() {
   loops_.begin_stopping();
   if (const std::string loss = shovels_->endangered_backlog(); !loss.empty())
     spdlog::warn("{}", loss);
-  shovels_->set_running(false);
+  // A shovel with a local source is a consumer, so it runs for as long as publishers get confirms.
+  // A cluster hands its transient messages over, and its clients would wait for a slow shovel.
+  const bool stops_all = in_cluster() || exit_code_ != 0;
+  stops_all ? shovels_->set_running(false) : shovels_->keep_only_local_sources();
   federation_->set_running(false);
-  wait_for_links(control_loop().now() + kLinksStopMs);
+  const MonotonicMs deadline = control_loop().now() + kLinksStopMs;
+  wait_for_links(deadline, [this, deadline] {
+    if (exit_code_ != 0) return stop_last_shovels(deadline);
+    drain_->finish_publishes([this, deadline] { stop_last_shovels(deadline); });
+  });
 }
 
-void Broker::wait_for_links(MonotonicMs deadline) {
-  constexpr MonotonicMs kPollMs = 10;
+void Broker::wait_for_links(MonotonicMs deadline, const std::function<void()>& then) {
+  constexpr MonotonicMs kPollMs = 2;
   const MonotonicMs now = control_loop().now();
-  if ((shovels_->any_ending() || federation_->any_ending()) && now < deadline && !skips_waits_) {
-    control_loop().call_at(now + kPollMs, [this, deadline](Loop&) { wait_for_links(deadline); });
-    return;
-  }
-  if (exit_code_ != 0) return close_connections();
-  drain_->finish_publishes([this] { close_connections(); });
+  const bool any_ending = shovels_->any_ending() || federation_->any_ending();
+  if (!any_ending || now >= deadline || skips_waits_) return then();
+  control_loop().call_at(now + kPollMs,
+                         [this, deadline, then](Loop&) { wait_for_links(deadline, then); });
+}
+
+void Broker::stop_last_shovels(MonotonicMs deadline) {
+  if (shovels_->list().empty()) return close_connections();
+  shovels_->set_running(false);
+  // Consumers get the last messages of the shovels. Publishers without confirms do not notice that
+  // they are no longer read, so the clients do not wait for a slow shovel.
+  constexpr MonotonicMs kClientsWaitMs = 20;
+  wait_for_links(control_loop().now() + kClientsWaitMs, [this, deadline] {
+    loops_.send_to_all(control_loop(), [](Loop& loop) {
+      connections_of(loop).interrupt_clients(shutdown_error());
+    });
+    wait_for_links(std::max(deadline, control_loop().now() + kLastShovelsMinMs),
+                   [this] { close_connections(); });
+  });
 }
 
 void Broker::close_connections() {

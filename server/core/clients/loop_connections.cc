@@ -217,6 +217,13 @@ void LoopConnections::interrupt_all(const protocol::AmqpError& error) {
   for (const auto& connection : all()) connection->interrupt(error);
 }
 
+void LoopConnections::interrupt_clients(const protocol::AmqpError& error) {
+  loop_.assert_home();
+  for (const auto& connection : all()) {
+    if (connection->kind() == ConnectionKind::kClient) connection->interrupt(error);
+  }
+}
+
 ConnectionId next_internal_connection_id() {
   // Listeners count from 1.
   static std::atomic<std::uint64_t> last_id{std::uint64_t{1} << 48};

@@ -46,6 +46,8 @@ class LoopConnections {
                 const protocol::AmqpError& error);
   // Closes all connections, because this broker no longer serves; see Connection::interrupt().
   void interrupt_all(const protocol::AmqpError& error);
+  // The same, but the broker's own connections stay open.
+  void interrupt_clients(const protocol::AmqpError& error);
   ConnectionCounters& counters() { return counters_; }
 
   // From the control loop.

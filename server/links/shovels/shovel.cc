@@ -88,6 +88,11 @@ std::string Shovel::stuck_backlog() const {
   return is_stuck ? now->reason : "";
 }
 
+bool Shovel::has_local_source() const {
+  return std::ranges::all_of(settings().source.uris,
+                             [](const Url& uri) { return uri.host.empty(); });
+}
+
 std::optional<std::int64_t> Shovel::next_offset() const {
   const StreamPosition position = position_->get();
   if (position.kind != StreamPosition::Kind::kOffset) return std::nullopt;

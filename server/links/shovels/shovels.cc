@@ -26,6 +26,14 @@ void Shovels::set_running(bool running) {
   follow();
 }
 
+void Shovels::keep_only_local_sources() {
+  {
+    const Lock lock(mutex_);
+    only_local_sources_ = true;
+  }
+  follow();
+}
+
 void Shovels::follow() {
   const Lock lock(mutex_);
   const auto catalog = registry_.in_force();
@@ -33,8 +41,9 @@ void Shovels::follow() {
   for (auto at = shovels_.begin(); at != shovels_.end();) {
     const config::ParameterDefinition* wanted = catalog->parameters.get(at->first);
     const bool is_released = were_stopped && !all_stopped_;
+    const bool may_run = running_ && (!only_local_sources_ || at->second->has_local_source());
     const bool stays =
-        running_ && !is_released && wanted != nullptr && *wanted == at->second->definition();
+        may_run && !is_released && wanted != nullptr && *wanted == at->second->definition();
     at->second->note_rights_changed();
     if (all_stopped_) at->second->drain();
     if (!stays) retire(at->second);
@@ -51,6 +60,7 @@ void Shovels::follow() {
 }
 
 void Shovels::start_missing(const config::Catalog& catalog) {
+  if (only_local_sources_) return;
   for (const auto& [key, parameter] : catalog.parameters) {
     if (parameter.component != config::ParameterDefinition::kShovel || shovels_.contains(key))
       continue;

@@ -27,6 +27,8 @@ class Shovels {
 
   // None runs before this is set.
   void set_running(bool running);
+  // Starts no further shovel, and stops those that can have their source on another broker.
+  void keep_only_local_sources();
   // Starts and stops shovels as the registry has them now.
   void follow();
   // These two block until the new state is stored, and throw std::runtime_error if that fails.
@@ -54,6 +56,7 @@ class Shovels {
   Registry& registry_;
   Mutex mutex_;
   bool running_ LV_GUARDED_BY(mutex_) = false;
+  bool only_local_sources_ LV_GUARDED_BY(mutex_) = false;
   bool all_stopped_ LV_GUARDED_BY(mutex_) = false;  // see config::are_links_stopped()
   StoppedShovels stopped_ LV_GUARDED_BY(mutex_);
   std::map<config::CatalogKey, std::shared_ptr<Shovel>> shovels_ LV_GUARDED_BY(mutex_);

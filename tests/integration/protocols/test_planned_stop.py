@@ -3,9 +3,9 @@ import socket
 
 import pytest
 from all_protocols import start_node  # noqa: F401
-from amqp_wire import ClosedByBroker
+from amqp_wire import ClosedByBroker, SocketClosed
 from management import Api, eventually
-from shovel_tools import fill
+from shovel_tools import Relay, await_state, definition, fill, put_shovel, take, uri_of
 
 # ruff: noqa: F811
 
@@ -175,6 +175,28 @@ def test_a_worker_that_always_has_a_transient_job_does_not_prolong_the_stop(node
             worker.ack(job.delivery_tag)
     node.daemon.wait_exit()
     assert "have not finished in time" not in node.daemon.output()
+
+
+@pytest.mark.parametrize("hung_end", ["src_uri", "dest_uri"])
+def test_nothing_is_confirmed_for_a_stopped_shovel_while_another_one_hangs(node, start_node, hung_end):
+    far, publisher = start_node(event_exchange=True), node.amqp()
+    watcher = far.amqp()
+    watcher.queue("out", durable=True)
+    fill(publisher, publisher.queue("out", durable=True), [0])
+    node.api("PUT", "parameters/shovel/%2F/healthy",
+             definition(src_queue="out", dest_uri=uri_of(far.daemon.address), dest_queue="out"))
+    assert take(watcher, "out", 1) == [0]
+    with Relay(far.daemon.address) as relay:
+        put_shovel(node.api, src_queue="a", dest_queue="b", **{hung_end: uri_of(relay.address)})
+        await_state(node.api, "running")
+        watcher.bind(watcher.queue("closes"), "amq.rabbitmq.event", "connection.closed")
+        with relay.upstream:
+            node.daemon.terminate()
+            assert "Shovel healthy" in str(watcher.get_soon("closes", timeout=60).properties)
+            with pytest.raises((ClosedByBroker, SocketClosed, ConnectionError)):
+                publisher.publish("", "out", b"transient")
+                publisher.wait("basic.ack", timeout=60)
+            node.daemon.wait_exit()
 
 
 def test_a_second_signal_skips_the_wait(node):
