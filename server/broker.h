@@ -32,6 +32,7 @@ class LinkLoops;
 class Registry;
 class Reloader;
 class Services;
+class Shovel;
 class Shovels;
 class SysSampler;
 class Sockets;
@@ -134,7 +135,8 @@ class Broker {
   void announce_stop();
   void begin_drain();
   void request_stop();
-  void wait_for_links(MonotonicMs deadline, const std::function<void()>& then);
+  void wait_for_links(const std::function<bool()>& have_ended, MonotonicMs deadline,
+                      const std::function<void()>& then);
   void stop_last_shovels(MonotonicMs deadline);
   void close_connections();
   // Checks the balance of all queues first, if the environment asks for that.
@@ -169,6 +171,7 @@ class Broker {
   std::unique_ptr<SysSampler> sys_sampler_;
   std::unique_ptr<LinkLoops> link_loops_;
   std::unique_ptr<Shovels> shovels_;
+  std::vector<std::shared_ptr<const Shovel>> last_shovels_;  // stopped after the publishers
   std::unique_ptr<FederationLinks> federation_;
   std::unique_ptr<Sockets> sockets_;             // null: the process has them
   std::unique_ptr<CertificateRenewal> renewal_;  // null: sockets_ renews the certificates

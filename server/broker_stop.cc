@@ -113,32 +113,40 @@ void Broker::request_stop() {
   stops_all ? shovels_->set_running(false) : shovels_->keep_only_local_sources();
   federation_->set_running(false);
   const MonotonicMs deadline = control_loop().now() + kLinksStopMs;
-  wait_for_links(deadline, [this, deadline] {
+  const auto have_ended = [this] { return !shovels_->any_ending() && !federation_->any_ending(); };
+  wait_for_links(have_ended, deadline, [this, deadline] {
     if (exit_code_ != 0) return stop_last_shovels(deadline);
     drain_->finish_publishes([this, deadline] { stop_last_shovels(deadline); });
   });
 }
 
-void Broker::wait_for_links(MonotonicMs deadline, const std::function<void()>& then) {
+void Broker::wait_for_links(const std::function<bool()>& have_ended, MonotonicMs deadline,
+                            const std::function<void()>& then) {
   constexpr MonotonicMs kPollMs = 2;
   const MonotonicMs now = control_loop().now();
-  const bool any_ending = shovels_->any_ending() || federation_->any_ending();
-  if (!any_ending || now >= deadline || skips_waits_) return then();
+  if (have_ended() || now >= deadline || skips_waits_) return then();
   control_loop().call_at(now + kPollMs,
-                         [this, deadline, then](Loop&) { wait_for_links(deadline, then); });
+                         [=, this](Loop&) { wait_for_links(have_ended, deadline, then); });
 }
 
 void Broker::stop_last_shovels(MonotonicMs deadline) {
-  if (shovels_->list().empty()) return close_connections();
+  last_shovels_ = shovels_->list();
+  if (last_shovels_.empty()) return close_connections();
   shovels_->set_running(false);
-  // Consumers get the last messages of the shovels. Publishers without confirms do not notice that
-  // they are no longer read, so the clients do not wait for a slow shovel.
+  // Consumers get the last messages that shovels publish here. The wait is short, because
+  // publishers without confirms do not notice that they are no longer read.
   constexpr MonotonicMs kClientsWaitMs = 20;
-  wait_for_links(control_loop().now() + kClientsWaitMs, [this, deadline] {
+  const auto local_ones_have_ended = [this] {
+    return std::ranges::all_of(last_shovels_, [](const auto& shovel) {
+      return shovel->has_ended() || !shovel->has_local_destination();
+    });
+  };
+  wait_for_links(local_ones_have_ended, control_loop().now() + kClientsWaitMs, [=, this] {
     loops_.send_to_all(control_loop(), [](Loop& loop) {
       connections_of(loop).interrupt_clients(shutdown_error());
     });
-    wait_for_links(std::max(deadline, control_loop().now() + kLastShovelsMinMs),
+    wait_for_links([this] { return std::ranges::all_of(last_shovels_, &Shovel::has_ended); },
+                   std::max(deadline, control_loop().now() + kLastShovelsMinMs),
                    [this] { close_connections(); });
   });
 }

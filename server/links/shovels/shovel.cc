@@ -47,6 +47,10 @@ void post_shovel_event(const LinkContext& context, const Shovel::Status* status)
   post_event(context.services.loops, {kShovelStatus, fields.take()});
 }
 
+bool has_only_local_uris(const config::ShovelSettings::End& end) {
+  return std::ranges::all_of(end.uris, [](const Url& uri) { return uri.host.empty(); });
+}
+
 }  // namespace
 
 Shovel::Shovel(const LinkServices& services, const config::ParameterDefinition& definition,
@@ -89,8 +93,11 @@ std::string Shovel::stuck_backlog() const {
 }
 
 bool Shovel::has_local_source() const {
-  return std::ranges::all_of(settings().source.uris,
-                             [](const Url& uri) { return uri.host.empty(); });
+  return has_only_local_uris(settings().source);
+}
+
+bool Shovel::has_local_destination() const {
+  return has_only_local_uris(settings().destination);
 }
 
 std::optional<std::int64_t> Shovel::next_offset() const {

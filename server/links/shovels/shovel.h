@@ -41,8 +41,9 @@ class Shovel final : public LinkTask {
   // With a stuck_backlog(), only connects to the destination again. False: it has done nothing.
   bool restart_if_stuck();
   const std::string& own_queue() const { return context_.own_queue; }
-  // None of its source URIs has a host.
+  // No URI of that end has a host.
   bool has_local_source() const;
+  bool has_local_destination() const;
   bool is_stopped() const { return drain_ && has_ended(); }
   // The first offset of a source stream that the destination has not confirmed. It is up to a
   // second old, and final once the shovel is_stopped(). Empty: unknown, or not a stream.
