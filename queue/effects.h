@@ -60,7 +60,7 @@ struct Effect {
   std::uint32_t left_file = 0;  // kAppend: the one that it no longer needs
   PageNumber page = 0;
   // kAppend, rewritten: the store has the message, and needs only its delivery count and retry
-  // time.
+  // time. `message` is null if it is offloaded.
   bool return_only = false;
   config::DiscardReason discarded = config::DiscardReason::kUnroutable;
   std::uint16_t plain_returns = 0;  // kDeliver, kDeadLetter; see Entry
@@ -81,6 +81,19 @@ inline std::uint32_t failed_deliveries_of(const Effect& dead) {
 
 // Reused by its owner, so that filling it allocates nothing once warm.
 using Effects = std::vector<Effect>;
+
+// A kSettle for a message that needs no journal file. Consecutive seqs share one effect.
+inline void add_to_settled_run(std::uint64_t seq, Effects* effects) {
+  Effect* last = effects->empty() ? nullptr : &effects->back();
+  if (last != nullptr && last->kind == Effect::Kind::kSettle && last->journal_file == 0 &&
+      last->seq.value + last->count == seq) {
+    ++last->count;
+    return;
+  }
+  Effect& effect = effects->emplace_back();
+  effect.kind = Effect::Kind::kSettle;
+  effect.seq = MessageSeq(seq);
+}
 
 // The seq of a delivery from a stream has this bit, then its consumer, then the low bits of its
 // offset. No consumer is so far behind that those would not tell.

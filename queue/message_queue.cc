@@ -117,7 +117,6 @@ void MessageQueue::deliver(QueueConsumer& consumer, Entry entry, Effects* effect
     return;
   }
   ++consumer.unacked;
-  consumer.unacked_bytes += memory_of(*entry.message);
   parts_.consumers.update(consumer);
   parts_.unacked.add(std::move(entry), consumer.id);
 }
@@ -159,11 +158,6 @@ void MessageQueue::pause_consumer(ConsumerId id) {
 
 void MessageQueue::resume_consumer(ConsumerId id) {
   parts_.consumers.change(id, [&](QueueConsumer& it) { it.paused = false; });
-}
-
-std::uint64_t MessageQueue::unacked_bytes(ConsumerId id) const {
-  const QueueConsumer* consumer = parts_.consumers.find(id);
-  return consumer == nullptr ? 0 : consumer->unacked_bytes;
 }
 
 void MessageQueue::set_prefetch(ConsumerId id, std::uint16_t count) {
@@ -297,9 +291,9 @@ std::uint64_t MessageQueue::clear_for_deletion(Effects* effects) {
 }
 
 QueueCounts MessageQueue::counts() const {
-  QueueCounts counts{parts_.ready.size(),         parts_.unacked.size(),
-                     parts_.consumers.size(),     parts_.ready.body_bytes(),
-                     parts_.unacked.body_bytes(), parts_.paged.count(),
+  const auto [unacked, unacked_bytes] = parts_.all_unacked();
+  QueueCounts counts{parts_.ready.size(),       unacked,       parts_.consumers.size(),
+                     parts_.ready.body_bytes(), unacked_bytes, parts_.paged.count(),
                      parts_.dead.size()};
   limits_.add_waiting_to(&counts);
   if (const HeldDeaths::Waiting* held = held_.waiting()) [[unlikely]] {

@@ -56,8 +56,8 @@ class MessageQueue {
   }
   // Whether the message is unacked, and the store has it.
   bool stores_unacked(MessageSeq seq) const {
-    const Unacked* unacked = parts_.unacked.find(seq.value);
-    return unacked != nullptr && unacked->entry.appended;
+    const auto delivery = parts_.find_delivery(seq);
+    return delivery && delivery->appended;
   }
 
   // The cookie of the consumer that publish() would deliver a message to so that nothing stays of
@@ -98,8 +98,6 @@ class MessageQueue {
   // While it is true consumers get nothing, and what they would have had neither expires nor counts
   // as too much. Call pump() afterwards.
   void hold_deliveries(bool hold) { on_hold_ = hold; }
-  // Memory that its unacked messages take, roughly.
-  std::uint64_t unacked_bytes(ConsumerId id) const;
   // How many unacked messages it may have; 0: any number. Call pump() after raising it.
   void set_prefetch(ConsumerId id, std::uint16_t count);
   // For a consumer with grants_credit: see GrantedCredit::grant(). Call pump() afterwards.
@@ -143,8 +141,7 @@ class MessageQueue {
   // The unacked message is about to leave, so a new one with its deduplication value may enter.
   // If it is requeued instead, its value counts again.
   void release_value(MessageSeq seq) {
-    if (parts_.deduplication && parts_.unacked.contains(seq.value))
-      parts_.deduplication->remove(seq);
+    if (parts_.deduplication && parts_.find_delivery(seq)) parts_.deduplication->remove(seq);
   }
   // See Deduplication::set_moving().
   void set_moving(std::vector<MessageSeq> seqs) {
@@ -193,6 +190,7 @@ class MessageQueue {
   std::uint64_t last_seq() const { return parts_.last_seq; }
 
   QueueCounts counts() const;
+  bool has_ready() const { return !parts_.ready.empty(); }
   // Whether messages wait that consumers would take if they had credit.
   bool has_backlog() const {
     return !parts_.ready.empty() && (!parts_.selection || parts_.selection->lags());
@@ -249,6 +247,33 @@ class MessageQueue {
   // Returns an entry to the ready list. `due`: when it may be delivered again.
   void put_back(Entry entry, std::optional<MonotonicMs> due = std::nullopt);
 
+  void amend_dying(Entry& entry, const Amendment& amendment);
+  // Counts the return of an Entry or an Offloaded. Returns false if that exceeds the delivery
+  // limit.
+  template <typename Returned>
+  bool count_return(Returned& message, ReturnKind kind) const;
+  bool counts_return(ReturnKind kind) const {
+    return kind == ReturnKind::kFailed ||
+           (kind == ReturnKind::kReturned && !parts_.settings.counts_only_failures);
+  }
+
+  // Settlements of offloaded messages. Most of them need no read.
+
+  // Gives its consumer the credit back. Empty: it is not offloaded and unacked.
+  std::optional<Offloaded> end_delivery(MessageSeq seq);
+  void requeue_offloaded(MessageSeq seq, ReturnKind kind, const Amendment* amendment,
+                         Effects* effects);
+  void put_back(MessageSeq seq, Offloaded message);
+  void discard_offloaded(MessageSeq seq, Offloaded message, DeadLetterReason reason,
+                         const Amendment* amendment, Effects* effects);
+  void settle_after_read(MessageSeq seq, Offloaded message, PendingSettlement settlement,
+                         Effects* effects);
+  void read_for_settlements(Effects* effects);
+  void read_dead_letters(Effects* effects);
+  // Brings the messages of the page back that are needed in memory.
+  void reload(Page& page, const std::vector<LoadedMessage>& messages, MonotonicMs now,
+              std::string_view because, Effects* effects);
+
   // Queues with selectors, groups or retries: message_queue_selection.cc.
 
   // For a return that counts toward no limit. After many of them, the message gives way.
@@ -273,10 +298,11 @@ class MessageQueue {
   Departures departures_{parts_};
   HeldDeaths held_{parts_, departures_};
   LengthLimits limits_{parts_, departures_, held_};
-  QueueStorage storage_{parts_};
-  MonotonicMs held_back_until_ = 0;  // With a selection, `held_back` ends by then.
-  bool on_hold_ = false;             // see hold_deliveries()
-  MonotonicMs expires_next_at_ = 0;  // nothing is looked at before that for its sake
+  QueueStorage storage_{parts_, held_};
+  MonotonicMs held_back_until_ = 0;    // With a selection, `held_back` ends by then.
+  std::uint64_t dead_read_up_to_ = 0;  // Offloaded dead letters are read in turn.
+  bool on_hold_ = false;               // see hold_deliveries()
+  MonotonicMs expires_next_at_ = 0;    // nothing is looked at before that for its sake
 };
 
 }  // namespace leveret::queue

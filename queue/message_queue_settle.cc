@@ -9,6 +9,13 @@
 namespace leveret::queue {
 namespace {
 
+constexpr std::string_view kCannotReceive =
+    "the subscriber lacks the permission, or cannot receive such a message";
+
+std::optional<Amendment> copy_of(const Amendment* amendment) {
+  return amendment == nullptr ? std::nullopt : std::optional(*amendment);
+}
+
 void amend_entry(Entry& entry, const Amendment& amendment) {
   MessageRef edited = amendment.edit ? amendment.edit(*entry.message) : nullptr;
   if (edited == nullptr) return;
@@ -17,6 +24,12 @@ void amend_entry(Entry& entry, const Amendment& amendment) {
 }
 
 }  // namespace
+
+void MessageQueue::amend_dying(Entry& entry, const Amendment& amendment) {
+  amend_entry(entry, amendment);
+  // The message may have to wait, and must not be replaced with the copy in its page then.
+  if (Page* page = parts_.paged.page_of(entry)) page->amended = true;
+}
 
 void MessageQueue::settle(SettleKind kind, std::span<const MessageSeq> seqs, MonotonicMs now,
                           Effects* effects, const Amendment* amendment) {
@@ -32,54 +45,70 @@ void MessageQueue::settle(SettleKind kind, std::span<const MessageSeq> seqs, Mon
              (rule.is_answer || parts_.settings.dead_letter_exchange)) {
     for (const MessageSeq seq : seqs) reject(seq, effects, amendment);
   } else {
-    const Discard why{
-        .intended = rule.fate == Fate::kDrop,
-        .because = "the subscriber lacks the permission, or cannot receive such a message"};
+    const Discard why{.intended = rule.fate == Fate::kDrop, .because = kCannotReceive};
     for (const MessageSeq seq : seqs) {
-      if (const auto unacked = parts_.unacked.take(seq))
+      if (const auto unacked = parts_.unacked.take(seq)) {
         departures_.drop(unacked->entry, why, effects);
+      } else if (const auto message = end_delivery(seq)) {
+        if (why.intended || !departures_.keeps(why.reason)) {
+          departures_.drop(parts_.paged.remove_offloaded(seq.value, effects), why, effects);
+        } else {
+          settle_after_read(seq, *message, {}, effects);
+        }
+      }
     }
   }
 }
 
 void MessageQueue::ack(MessageSeq seq, Effects* effects) {
-  if (const auto unacked = parts_.unacked.take(seq))
+  if (const auto unacked = parts_.unacked.take(seq)) {
     departures_.acknowledge(unacked->entry, effects);
+  } else if (end_delivery(seq)) {
+    departures_.acknowledge(parts_.paged.remove_offloaded(seq.value, effects), effects);
+  }
 }
 
 void MessageQueue::reject(MessageSeq seq, Effects* effects, const Amendment* amendment) {
   if (auto unacked = parts_.unacked.take(seq)) {
-    if (amendment != nullptr) amend_entry(unacked->entry, *amendment);
+    if (amendment != nullptr) amend_dying(unacked->entry, *amendment);
     held_.discard(unacked->entry, DeadLetterReason::kRejected, effects);
+  } else if (const auto message = end_delivery(seq)) {
+    discard_offloaded(seq, *message, DeadLetterReason::kRejected, amendment, effects);
   }
+}
+
+template <typename Returned>
+bool MessageQueue::count_return(Returned& message, ReturnKind kind) const {
+  message.redelivered = true;
+  if (!counts_return(kind)) return true;
+  ++message.delivery_count;
+  if (kind != ReturnKind::kFailed && message.plain_returns < UINT16_MAX) ++message.plain_returns;
+  const std::int64_t limit = parts_.settings.delivery_limit.value_or(-1);
+  return limit < 0 || std::cmp_less_equal(message.delivery_count, limit);
 }
 
 void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
                            Effects* effects, const Amendment* amendment) {
-  const bool counts = kind == ReturnKind::kFailed ||
-                      (kind == ReturnKind::kReturned && !parts_.settings.counts_only_failures);
   bool groups_changed = false;
   for (MessageSeq seq : seqs) {
     auto unacked = parts_.unacked.take(seq);
-    if (!unacked) continue;
+    if (!unacked) {
+      requeue_offloaded(seq, kind, amendment, effects);
+      continue;
+    }
     Entry entry = std::move(unacked->entry);
-    entry.redelivered = true;
     if (amendment != nullptr) {
       const Entry before = entry;
       amend_entry(entry, *amendment);
       groups_changed |= parts_.selection && !parts_.selection->have_same_group(before, entry);
     }
-    if (counts) ++entry.delivery_count;
-    if (counts && kind != ReturnKind::kFailed && entry.plain_returns < UINT16_MAX)
-      ++entry.plain_returns;
-    if (counts && parts_.settings.delivery_limit && *parts_.settings.delivery_limit >= 0 &&
-        entry.delivery_count > static_cast<std::uint64_t>(*parts_.settings.delivery_limit)) {
+    if (!count_return(entry, kind)) {
       held_.discard(entry, DeadLetterReason::kDeliveryLimit, effects);
       continue;
     }
     const std::optional<MonotonicMs> due = schedule_retry(entry, kind, amendment, now);
     if (!due && parts_.settings.returns_give_way() &&
-        (!counts || parts_.settings.delivery_limit.value_or(-1) < 0))
+        (!counts_return(kind) || parts_.settings.delivery_limit.value_or(-1) < 0))
       count_unlimited_return(entry, now);
     if (entry.appended) store_requeued(entry, amendment != nullptr, effects);
     if (Page* page = amendment == nullptr ? nullptr : parts_.paged.page_of(entry))
@@ -119,7 +148,8 @@ void MessageQueue::put_back(Entry entry, std::optional<MonotonicMs> due) {
   // Also without a selection: a later one must not replace the entry with the copy in its page.
   parts_.paged.note_changed(entry);
   if (parts_.selection) parts_.selection->note_returned(entry, due);
-  if (limits_.expendable()) limits_.expendable()->note_returned(entry);
+  if (limits_.expendable())
+    limits_.expendable()->note_returned(parts_.ready.level_of(*entry.message), entry.seq);
   if (parts_.deduplication)
     parts_.deduplication->add(*entry.message, entry.seq);  // see release_value()
   parts_.paged.due().add_deadline(entry);
@@ -127,10 +157,142 @@ void MessageQueue::put_back(Entry entry, std::optional<MonotonicMs> due) {
 }
 
 void MessageQueue::undeliver(MessageSeq seq, bool marks_redelivered) {
-  auto unacked = parts_.unacked.take(seq);
-  if (!unacked) return;
-  unacked->entry.redelivered |= marks_redelivered;
-  put_back(std::move(unacked->entry));
+  if (auto unacked = parts_.unacked.take(seq)) {
+    unacked->entry.redelivered |= marks_redelivered;
+    put_back(std::move(unacked->entry));
+  } else if (auto message = end_delivery(seq)) {
+    message->redelivered = message->redelivered || marks_redelivered;
+    put_back(seq, *message);
+  }
+}
+
+std::optional<Offloaded> MessageQueue::end_delivery(MessageSeq seq) {
+  const Offloaded* found = parts_.paged.find_offloaded(seq.value);
+  if (found == nullptr || found->state != Offloaded::State::kUnacked) return std::nullopt;
+  Offloaded message = *found;
+  parts_.unacked.give_credit_back(ConsumerId(std::exchange(message.detail, 0)));
+  return message;
+}
+
+void MessageQueue::requeue_offloaded(MessageSeq seq, ReturnKind kind, const Amendment* amendment,
+                                     Effects* effects) {
+  std::optional<Offloaded> message = end_delivery(seq);
+  if (!message) return;
+  const bool stores_count = parts_.settings.uses_delivery_count() &&
+                            parts_.paged.page_of(*message).appended.contains(seq.value);
+  // A retry time is written into the message.
+  if (amendment != nullptr || (has_retries(parts_.settings) && kind != ReturnKind::kUnprocessed) ||
+      (stores_count && !parts_.budget.may_store_return_in_page()))
+    return settle_after_read(seq, *message, {kind, copy_of(amendment)}, effects);
+  if (!count_return(*message, kind))
+    return discard_offloaded(seq, *message, DeadLetterReason::kDeliveryLimit, nullptr, effects);
+  if (stores_count) parts_.paged.store_return(seq, *message, effects);
+  put_back(seq, *message);
+}
+
+void MessageQueue::put_back(MessageSeq seq, Offloaded message) {
+  const Page& page = parts_.paged.page_of(message);
+  message.state = Offloaded::State::kReady;
+  parts_.paged.offloaded()->replace(seq.value, message);
+  parts_.paged.due().note_deadline(page);
+  if (parts_.selection) parts_.selection->note_returned(MessagePlace::of(seq.value, page.level));
+  if (limits_.expendable()) limits_.expendable()->note_returned(page.level, seq);
+}
+
+void MessageQueue::discard_offloaded(MessageSeq seq, Offloaded message, DeadLetterReason reason,
+                                     const Amendment* amendment, Effects* effects) {
+  if (!held_.needs_message(reason))
+    return departures_.dead_letter(parts_.paged.remove_offloaded(seq.value, effects), reason,
+                                   effects);
+  OffloadedMessages& offloaded = *parts_.paged.offloaded();
+  message.state = Offloaded::State::kDying;
+  if (amendment != nullptr) message.detail = offloaded.add_settlement({.amendment = *amendment});
+  offloaded.replace(seq.value, message);
+  held_.discard_offloaded(seq, reason, effects);
+}
+
+void MessageQueue::settle_after_read(MessageSeq seq, Offloaded message,
+                                     PendingSettlement settlement, Effects* effects) {
+  OffloadedMessages& offloaded = *parts_.paged.offloaded();
+  message.state = Offloaded::State::kSettling;
+  message.detail = offloaded.add_settlement(std::move(settlement));
+  offloaded.replace(seq.value, message);
+  if (offloaded.totals(message.state).count == 1) read_for_settlements(effects);
+}
+
+void MessageQueue::read_for_settlements(Effects* effects) {
+  if (const Offloaded* next =
+          parts_.paged.find_offloaded(parts_.paged.offloaded()->first_settling()))
+    request_read(parts_.paged.page_of(*next), effects);
+}
+
+void MessageQueue::read_dead_letters(Effects* effects) {
+  const OffloadedMessages& offloaded = *parts_.paged.offloaded();
+  std::uint64_t seq = offloaded.first_dead(dead_read_up_to_ + 1);
+  if (seq == kEverything) seq = offloaded.first_dead(0);
+  if (const Offloaded* next = parts_.paged.find_offloaded(seq))
+    request_read(parts_.paged.page_of(*next), effects);
+}
+
+void MessageQueue::reload(Page& page, const std::vector<LoadedMessage>& messages, MonotonicMs now,
+                          std::string_view because, Effects* effects) {
+  using enum Offloaded::State;
+  OffloadedMessages& offloaded = *parts_.paged.offloaded();
+  const bool survey_only = std::exchange(page.survey_only, false);
+  const bool learns_values = std::exchange(page.values_unknown, false) && parts_.deduplication;
+  const bool has_dead_letters = page.is_dead;
+  page.fetched = false;
+  if (has_dead_letters) dead_read_up_to_ = page.alive.last();
+  std::vector<std::pair<MessageSeq, std::shared_ptr<const PendingSettlement>>> settlements;
+  // The page is gone when its last message is.
+  SeqSet(page.alive).for_each([&](std::uint64_t number) {
+    const MessageSeq seq(number);
+    const Offloaded* found = offloaded.find(number);
+    if (found == nullptr) return;
+    const Offloaded message = *found;
+    const LoadedMessage* loaded = find_loaded(messages, seq);
+    if (loaded != nullptr && learns_values) parts_.deduplication->add(*loaded->message, seq);
+    if (message.state == kUnacked || (survey_only && loaded != nullptr)) return;
+    if (loaded == nullptr) {
+      if (message.state == kDying) held_.note_lost(message.body_size);
+      if (message.state == kDead) parts_.dead.forget_offloaded(message.body_size);
+      departures_.count_discard({.because = because, .can_be_kept = false});
+      return departures_.forget(parts_.paged.remove_offloaded(number, effects), {}, effects);
+    }
+    Entry entry = parts_.paged.entry_of(message, *loaded);
+    const auto pending = message.state == kSettling || message.state == kDying
+                             ? offloaded.settlement(message.detail)
+                             : nullptr;
+    offloaded.take(number);
+    if (message.state == kReady) {
+      parts_.paged.note_changed(entry);
+      // See release_value().
+      if (parts_.deduplication) parts_.deduplication->add(*entry.message, seq);
+      parts_.paged.due().add_deadline(entry);
+      parts_.ready.put_back(std::move(entry));
+    } else if (message.state == kDead) {
+      parts_.dead.reload(entry, static_cast<DeadLetterReason>(message.detail));
+    } else if (message.state == kDying) {
+      if (pending && pending->amendment) amend_dying(entry, *pending->amendment);
+      parts_.unacked.add(std::move(entry), Unacked::kHeldDeath);
+    } else {
+      parts_.unacked.add(std::move(entry), ConsumerId{});
+      settlements.emplace_back(seq, pending);
+    }
+  });
+  if (parts_.selection && parts_.selection->has_incomplete_groups())
+    parts_.selection->regroup(parts_.unacked_in_groups());
+  for (const auto& [seq, pending] : settlements) {
+    if (pending->requeue) {
+      requeue({&seq, 1}, *pending->requeue, now, effects,
+              pending->amendment ? &*pending->amendment : nullptr);
+    } else if (const auto unacked = parts_.unacked.take(seq)) {
+      departures_.drop(unacked->entry, {.because = kCannotReceive}, effects);
+    }
+  }
+  read_for_settlements(effects);
+  if (held_.waiting() && held_.waiting()->awaits_page) held_.release(now, effects);
+  if (has_dead_letters) parts_.dead.retry_at_once(now, effects);
 }
 
 void MessageQueue::apply_settings(const config::QueueSettings& settings, MonotonicMs now,
@@ -165,6 +327,7 @@ void MessageQueue::apply_settings(const config::QueueSettings& settings, Monoton
   }
   expire(now, effects);
   limits_.enforce(effects);
+  if (parts_.paged.offloaded()) read_dead_letters(effects);
   parts_.dead.retry_at_once(now, effects);
 }
 
@@ -223,6 +386,7 @@ void MessageQueue::on_timer(MonotonicMs now, Effects* effects) {
   }
   expire(now, effects);
   if (parts_.selection) parts_.selection->end_waits(now);
+  if (parts_.dead.retry_at() <= now && parts_.paged.offloaded()) read_dead_letters(effects);
   parts_.dead.retry(now, effects);
   if (!parts_.settings.expires_ms || !parts_.consumers.empty() || held_.has_due_letters()) return;
   if (parts_.last_used + *parts_.settings.expires_ms > now) return;
@@ -248,6 +412,14 @@ void MessageQueue::restore(RestoredQueue restored, Effects* effects) {
   parts_.last_seq = restored.last_seq;
   departures_.count_entered(restored.entries.size() - parts_.last_seq);
   for (const Page& page : restored.pages) departures_.count_entered(page.resident ? 0 : page.count);
+  departures_.count_entered(restored.offloaded.size());
+  for (auto& [seq, message] : restored.offloaded) {
+    const auto reason = KeptDeadLetters::reason_in(message.delivery_count);
+    message.state = reason ? Offloaded::State::kDead : Offloaded::State::kReady;
+    if (!reason) continue;
+    message.detail = static_cast<std::uint64_t>(*reason);
+    parts_.dead.restore_offloaded(message.body_size, parts_.last_used);
+  }
   parts_.mark.restore(restored.delivered_up_to, parts_.last_seq, effects);
   const auto is_ready = [this](const Entry& entry) {
     if (parts_.dead.restore(entry, parts_.last_used)) return false;
@@ -261,6 +433,13 @@ void MessageQueue::restore(RestoredQueue restored, Effects* effects) {
 
 void MessageQueue::page_loaded(PageNumber number, std::vector<LoadedMessage> messages,
                                MonotonicMs now, Effects* effects, std::string_view because) {
+  if (Page* page = parts_.paged.page_with_offloaded(number)) {
+    parts_.paged.page_loaded(number, {}, now, nullptr, effects);
+    reload(*page, messages, now, because, effects);
+    expire(now, effects);
+    if (!parts_.held_back) limits_.enforce(effects);
+    return;
+  }
   const std::uint64_t ready_before = parts_.ready.size();
   const auto loaded = parts_.paged.page_loaded(number, std::move(messages), now,
                                                parts_.deduplication.get(), effects);

@@ -1,6 +1,9 @@
 #include "queue/queue_parts.h"
 
 #include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
 
 #include "queue/message/implicit_priority.h"
 
@@ -24,6 +27,41 @@ QueueParts::QueueParts(const QueueOptions& options, MonotonicMs now)
 QueueParts::~QueueParts() {
   selection.reset();
   consumers.clear();
+}
+
+bool QueueParts::read_offloaded(PageReader* reader,
+                                const std::function<bool(std::uint64_t, const Offloaded&)>& wanted,
+                                const std::function<bool(const Offloaded&, Entry)>& visit) const {
+  // The messages of several pages may alternate.
+  constexpr std::size_t kPagesKept = 8;
+  if (paged.offloaded() == nullptr) return true;
+  OffloadedMessages& all = *paged.offloaded();
+  std::map<PageNumber, std::vector<LoadedMessage>> pages;
+  bool is_complete = true;
+  for (std::uint64_t seq = all.first(0); seq != kEverything; seq = all.first(seq + 1)) {
+    const Offloaded& message = *all.find(seq);
+    if (!wanted(seq, message)) continue;
+    if (!pages.contains(message.page)) {
+      std::erase_if(pages, [&](const auto& it) {
+        return pages.size() > kPagesKept || paged.find_page(it.first)->alive.last() < seq;
+      });
+      auto read = reader ? reader->read_now(paged.page_of(message).location) : std::nullopt;
+      pages[message.page] = std::move(read).value_or(std::vector<LoadedMessage>());
+    }
+    const LoadedMessage* loaded = find_loaded(pages[message.page], MessageSeq(seq));
+    is_complete &= loaded != nullptr;
+    if (loaded != nullptr && !visit(message, paged.entry_of(message, *loaded))) break;
+  }
+  return is_complete;
+}
+
+std::optional<QueueParts::Delivery> QueueParts::find_delivery(MessageSeq seq) const {
+  if (const Unacked* held = unacked.find(seq.value))
+    return Delivery{held->consumer, held->entry.message->body_size(), held->entry.appended};
+  const Offloaded* message = paged.find_offloaded(seq.value);
+  if (message == nullptr || message->state != Offloaded::State::kUnacked) return std::nullopt;
+  return Delivery{ConsumerId(message->detail), message->body_size,
+                  paged.page_of(*message).appended.contains(seq.value)};
 }
 
 bool QueueParts::exceeds_limits() const {
@@ -56,9 +94,19 @@ void QueueParts::start_selection(MonotonicMs now) {
     const Unacked* held = unacked.find(seq);
     return held == nullptr || held->consumer == Unacked::kHeldDeath ? nullptr : &held->entry;
   };
-  selection = std::make_unique<Selection>(Selection::Parts{settings, ready, paged, consumers, mark,
-                                                           last_seq, field_reader, find_unacked},
-                                          unacked_in_groups(), now);
+  const auto visit_offloaded = [this](const std::function<void(const Entry&)>& visit) {
+    return read_offloaded(
+        paged.reader(),
+        [](std::uint64_t, const Offloaded& message) { return message.is_unacked(); },
+        [&visit](const Offloaded&, const Entry& entry) {
+          visit(entry);
+          return true;
+        });
+  };
+  selection = std::make_unique<Selection>(
+      Selection::Parts{settings, ready, paged, consumers, mark, last_seq, field_reader,
+                       find_unacked, visit_offloaded},
+      unacked_in_groups(), now);
 }
 
 Selection::Unacked QueueParts::unacked_in_groups() {

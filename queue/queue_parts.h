@@ -1,7 +1,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 
 #include "queue/command_types.h"
 #include "queue/containers/deduplication.h"
@@ -13,8 +15,8 @@
 
 namespace leveret::queue {
 
-// The containers of one queue. Each message is in `ready`, `unacked` or `dead`. The MessageQueue
-// owns them, and shares them with the classes that README.md lists.
+// The containers of one queue. Each message is in `ready`, `unacked` or `dead`, or is offloaded.
+// The MessageQueue owns them, and shares them with the classes that README.md lists.
 struct QueueParts {
   QueueParts(const QueueOptions& options, MonotonicMs now);
   ~QueueParts();
@@ -25,6 +27,25 @@ struct QueueParts {
     dead.for_each(visit);
     ready.for_each(visit);
     for (auto& [seq, held] : unacked) visit(held.entry);
+  }
+  // Calls visit(const Offloaded&, Entry) in the order of seqs for the offloaded messages that are
+  // `wanted`, until it returns false. Blocks while it reads their pages. Returns false if some
+  // could not be read.
+  bool read_offloaded(PageReader* reader,
+                      const std::function<bool(std::uint64_t, const Offloaded&)>& wanted,
+                      const std::function<bool(const Offloaded&, Entry)>& visit) const;
+  // A delivery that is not settled, in memory or offloaded.
+  struct Delivery {
+    ConsumerId consumer;
+    std::uint64_t body_size = 0;
+    bool appended = false;
+  };
+  std::optional<Delivery> find_delivery(MessageSeq seq) const;
+  // With those of HeldDeaths.
+  OffloadedMessages::Totals all_unacked() const {
+    const auto offloaded =
+        paged.offloaded() ? paged.offloaded()->unacked() : OffloadedMessages::Totals();
+    return {unacked.size() + offloaded.count, unacked.body_bytes() + offloaded.body_bytes};
   }
   bool exceeds_limits() const;
   // Null: the level is empty, or ask again after page_loaded(). Valid until the next command.

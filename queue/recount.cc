@@ -48,13 +48,23 @@ std::string recount_queue(QueueParts& parts, const QueueBalance& sums) {
     ready.messages += page.alive.size();
     ready.bytes += page.body_bytes;
   });
+  Recount unacked;
+  Recount kept;
+  if (OffloadedMessages* offloaded = parts.paged.offloaded()) {
+    offloaded->for_each([&](std::uint64_t seq, const Offloaded& message) {
+      using enum Offloaded::State;
+      const Page* page = parts.paged.find_page(message.page);
+      if (page == nullptr || !page->alive.contains(seq)) return;
+      Recount& sum = message.state == kReady ? ready : message.state == kDead ? kept : unacked;
+      sum = {sum.messages + 1, sum.bytes + message.body_size};
+    });
+  }
   ready.compare("paged messages", {parts.paged.count(), parts.paged.body_bytes()}, &problem);
   parts.ready.for_each([&](const Entry& entry) { ready.add(*entry.message); });
   ready.compare("ready messages", {parts.ready.size(), parts.ready.body_bytes()}, &problem);
-  Recount unacked;
   for (const auto& [seq, held] : parts.unacked) unacked.add(*held.entry.message);
-  unacked.compare("unacked messages", {parts.unacked.size(), parts.unacked.body_bytes()}, &problem);
-  Recount kept;
+  unacked.compare("unacked messages", {parts.all_unacked().count, parts.all_unacked().body_bytes},
+                  &problem);
   parts.dead.for_each([&](const Entry& entry) { kept.add(*entry.message); });
   kept.compare("kept dead letters", {parts.dead.size(), parts.dead.body_bytes()}, &problem);
 
@@ -70,7 +80,7 @@ std::string recount_queue(QueueParts& parts, const QueueBalance& sums) {
 
 std::string check_page(const Page* page, const std::vector<LoadedMessage>& messages) {
   std::string problem;
-  if (page != nullptr && !page->resident && !page->unmeasured)
+  if (page != nullptr && page->has_unread() && !page->unmeasured)
     recount_page(*page, messages, &problem);
   return problem;
 }

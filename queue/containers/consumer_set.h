@@ -38,7 +38,6 @@ struct QueueConsumer : ConsumerSpec, boost::intrusive::list_base_hook<> {
   ConsumerGroup* group = nullptr;
   bool paused = false;
   std::uint32_t unacked = 0;
-  std::uint64_t unacked_bytes = 0;  // memory, roughly
   // Messages whose headers it cannot take. They count as unacked until it leaves.
   std::vector<MessageSeq> withheld;
   bool withheld_too_many = false;

@@ -76,9 +76,7 @@ std::size_t ReadyList::highest() {
 
 const Entry* ReadyList::front() {
   if (count_ == 0) return nullptr;
-  Level& level = levels_[highest()];
-  if (!level.returned.empty()) return &*level.returned.begin();
-  return level.head.empty() ? nullptr : &level.head.front();
+  return front_of(levels_[highest()]);
 }
 
 Entry ReadyList::pop_front() {
@@ -95,7 +93,7 @@ std::size_t ReadyList::lowest() const {
 
 std::optional<Entry> ReadyList::pop_oldest(std::size_t level) {
   LEVERET_ASSERT(levels_[level].count > 0);
-  if (!front_in_memory(levels_[level])) return std::nullopt;
+  if (front_of(levels_[level]) == nullptr) return std::nullopt;
   return pop(levels_[level]);
 }
 
@@ -140,6 +138,7 @@ bool ReadyList::front_holds(std::uint64_t count, std::uint64_t bytes) const {
   };
   for (std::size_t index = highest_ + 1; index-- > 0 && !is_decided();) {
     const Level& level = levels_[index];
+    if (level.first_offloaded != kEverything) break;
     for (auto at = level.returned.begin(); at != level.returned.end() && !is_decided(); ++at)
       pass(*at);
     for (std::size_t i = 0; i < level.head.size() && !is_decided(); ++i) pass(level.head[i]);
@@ -356,6 +355,20 @@ void ReadyList::remove_page(std::size_t level_at, PageNumber page) {
   Level& level = levels_[level_at];
   std::erase(level.pages, page);
   if (level.pages.empty()) pages_gone(level);
+}
+
+void ReadyList::add_offloaded(std::size_t level, std::uint64_t seq, std::uint64_t body_bytes) {
+  highest_ = std::max(highest_, level);
+  levels_[level].first_offloaded = std::min(levels_[level].first_offloaded, seq);
+  ++levels_[level].count;
+  ++count_;
+  body_bytes_ += body_bytes;
+}
+
+void ReadyList::remove_offloaded(std::size_t level, std::uint64_t body_bytes,
+                                 std::uint64_t first_left) {
+  levels_[level].first_offloaded = first_left;
+  forget_in_page(level, 1, body_bytes);
 }
 
 // Head and tail are one again.

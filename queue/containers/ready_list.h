@@ -19,6 +19,7 @@ namespace leveret::queue {
 // it goes first, sorted), the head in memory, pages on the disk, and the tail in memory. Without
 // pages there is no tail: new messages go to the head.
 // If a lot came back it goes to pages, too: the end of it, with the head, before all others.
+// Messages that came back may also be offloaded. This class only counts those.
 class ReadyList {
  public:
   // priority_max: 0 for a queue without priorities.
@@ -120,12 +121,21 @@ class ReadyList {
   void forget_in_page(std::size_t level, std::uint64_t count, std::uint64_t body_bytes);
   void remove_page(std::size_t level, PageNumber page);
 
+  // For OffloadedMessages. `first_left`: the lowest seq of those that remain, or kEverything.
+  void add_offloaded(std::size_t level, std::uint64_t seq, std::uint64_t body_bytes);
+  void remove_offloaded(std::size_t level, std::uint64_t body_bytes, std::uint64_t first_left);
+  std::uint64_t first_offloaded(std::size_t level) const { return levels_[level].first_offloaded; }
+
   // For queues that are not read in order.
 
   // In such a queue, the entries that came back may lie anywhere in their level, even inside the
   // range of a page. They are then called loose. front(), pop_oldest() and take_returned() do not
   // allow for that.
   const LooseEntries& loose(std::size_t level) const { return levels_[level].returned; }
+  template <typename Visit>
+  void for_each_loose(std::size_t level, Visit visit) {
+    levels_[level].returned.for_each(visit);
+  }
   // With those in pages.
   std::uint64_t size(std::size_t level) const { return levels_[level].count; }
   // The first entry of the level in memory whose seq is at least `from`; null: none.
@@ -145,13 +155,18 @@ class ReadyList {
     std::vector<PageNumber> pages;  // an empty deque would cost every idle queue 600 bytes
     Ring<Entry> tail;
     std::uint64_t count = 0;
+    std::uint64_t first_offloaded = kEverything;
     std::size_t gaps = 0;  // that take() left in the rings since close_gaps(), at most
   };
 
   Level& level_for(const Message& message);
   Entry pop(Level& level);
-  static bool front_in_memory(const Level& level) {
-    return !level.returned.empty() || !level.head.empty();
+  // Null: the first message of the level is on the disk.
+  static const Entry* front_of(const Level& level) {
+    const Entry* first = !level.returned.empty() ? &*level.returned.begin()
+                         : level.head.empty()    ? nullptr
+                                                 : &level.head[0];
+    return first != nullptr && first->seq.value < level.first_offloaded ? first : nullptr;
   }
   void pages_gone(Level& level);
   // The place of the first entry that is not before `seq`.

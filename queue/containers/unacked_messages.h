@@ -43,6 +43,15 @@ class UnackedMessages {
   }
 
   std::optional<Unacked> take(MessageSeq seq) {
+    std::optional<Unacked> unacked = take_keeping_credit(seq);
+    if (unacked) give_credit_back(unacked->consumer);
+    return unacked;
+  }
+  void give_credit_back(ConsumerId consumer) {
+    consumers_.change(consumer, [](QueueConsumer& it) { --it.unacked; });
+  }
+  // For a message that stays unacked, but is offloaded.
+  [[gnu::always_inline]] std::optional<Unacked> take_keeping_credit(MessageSeq seq) {
     const auto at = by_seq_.find(seq.value);
     if (at == by_seq_.end()) return std::nullopt;
     Unacked unacked = std::move(at->second);
@@ -52,10 +61,6 @@ class UnackedMessages {
     const std::size_t room = by_seq_.bucket_count();
     if (room > kKeptBuckets && by_seq_.size() < room / 16) by_seq_.rehash(by_seq_.size() * 4);
     body_bytes_ -= unacked.entry.message->body_size();
-    consumers_.change(unacked.consumer, [&](QueueConsumer& it) {
-      --it.unacked;
-      it.unacked_bytes -= memory_of(*unacked.entry.message);
-    });
     return unacked;
   }
 

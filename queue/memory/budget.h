@@ -10,9 +10,8 @@ namespace leveret::queue {
 // Whether a message may leave its queue for another one now.
 enum class Room : std::uint8_t {
   kYes,
-  kSoon,      // Other messages are being written. The queue's owner resumes it afterwards.
-  kNoDisk,    // Somebody must free disk space.
-  kNoMemory,  // The dead letters that the queue keeps must leave first.
+  kSoon,    // Other messages are being written. The queue's owner resumes it afterwards.
+  kNoDisk,  // Somebody must free disk space.
 };
 
 // What a queue asks before it takes memory or disk space for work of its own. This class allows
@@ -38,10 +37,10 @@ class Budget {
   virtual bool may_store_return() { return true; }
   // False while another node could not read that record.
   virtual bool may_store_return_in_page() { return true; }
+  // The same for a page of kept dead letters.
+  virtual bool may_store_dead_letters_in_page() { return true; }
   // For messages that nobody waits for yet.
   virtual bool may_read_ahead(std::uint64_t /*bytes*/) const { return true; }
-  // Paging has not freed enough memory.
-  virtual bool is_memory_short() const { return false; }
 };
 
 }  // namespace leveret::queue

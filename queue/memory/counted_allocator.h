@@ -10,25 +10,26 @@ namespace leveret::queue {
 
 // For containers that grow with the messages a queue or a client holds: what they take counts like
 // the messages themselves. Stateless.
-template <typename T>
+template <typename T, typename Count = MemoryCount>
 struct CountedAllocator {
   using value_type = T;
 
   CountedAllocator() = default;
   template <typename U>
-  CountedAllocator(const CountedAllocator<U>&) noexcept {}  // NOLINT(google-explicit-constructor)
+  CountedAllocator(const CountedAllocator<U, Count>&) noexcept {
+  }  // NOLINT(google-explicit-constructor)
 
   T* allocate(std::size_t n) {
     T* room = std::allocator<T>().allocate(n);
-    MemoryCount::add(static_cast<std::int64_t>(n * sizeof(T)));
+    Count::add(static_cast<std::int64_t>(n * sizeof(T)));
     return room;
   }
   void deallocate(T* room, std::size_t n) noexcept {
-    MemoryCount::add(-static_cast<std::int64_t>(n * sizeof(T)));
+    Count::add(-static_cast<std::int64_t>(n * sizeof(T)));
     std::allocator<T>().deallocate(room, n);
   }
   template <typename U>
-  bool operator==(const CountedAllocator<U>&) const noexcept {
+  bool operator==(const CountedAllocator<U, Count>&) const noexcept {
     return true;
   }
 };

@@ -7,12 +7,10 @@
 
 namespace leveret::queue {
 
-// Where the memory for a page that is read back comes from. The reserves let consumers continue
-// when others have used up the budget.
+// Where the memory for a page that is read back comes from.
 enum class MemoryPool : std::uint8_t {
   kBudget,
-  kReserve,
-  kLargeReserve,  // one page that is too large for kReserve
+  kOverdraft,  // one page that does not fit the budget
 };
 
 // Bytes that are set aside for messages to come, such as those of a page that is being read. Any
@@ -27,14 +25,14 @@ class MemoryClaim {
   ~MemoryClaim() { used(pool_) -= bytes_; }
 
   MemoryPool pool() const { return pool_; }
-  // All claims of the process on a pool. A reserve also counts the live messages that were read
+  // All claims of the process on a pool. The overdraft also counts the live messages that were read
   // with it; see Message::charge_to().
   static std::atomic<std::uint64_t>& used(MemoryPool pool) {
     return used_[static_cast<std::size_t>(pool)];
   }
 
  private:
-  static inline std::array<std::atomic<std::uint64_t>, 3> used_{};
+  static inline std::array<std::atomic<std::uint64_t>, 2> used_{};
   const MemoryPool pool_;
   const std::uint64_t bytes_;
 };

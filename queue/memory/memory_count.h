@@ -14,4 +14,12 @@ class MemoryCount {
   static std::int64_t total();
 };
 
+// As MemoryCount, for what remains of unacked messages when their bodies are on the disk. Paging
+// cannot free this memory.
+class EntryCount {
+ public:
+  static void add(std::int64_t bytes);
+  static std::int64_t total();
+};
+
 }  // namespace leveret::queue

@@ -138,7 +138,7 @@ class Message {
   std::uint64_t charged_bytes() const { return body_size_ + trailer().size(); }
   // The memory that it keeps alive, for accounting. That includes a borrowed body.
   std::size_t footprint() const { return capacity_ + borrowed_bytes(); }
-  // Counts a message that this thread has just restored against a reserve, for as long as it lives.
+  // Counts a message that this thread has just restored against a pool, for as long as it lives.
   void charge_to(MemoryPool reserve);
 
   // Where the message was last written to a page, so that other queues can refer to that copy. The

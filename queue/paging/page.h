@@ -31,6 +31,10 @@ struct PageSizes {
   Pressure pressure = Pressure::kNormal;
   // False: the disk has no room, so only messages that are in pages already can leave memory.
   bool may_write = true;
+  // Returned messages that expire before this time stay in memory.
+  MonotonicMs keep_due_before = 0;
+  // No page is written for unacked messages that were published from this time on.
+  MonotonicMs keep_published_from = kNever;
 };
 
 // The records of one segment file whose images a page refers to.
@@ -148,7 +152,7 @@ struct PageReturn {
 //
 // Its messages are in memory too while it is resident (they were copied out because the journal
 // file that held them goes, or they were read back to be delivered soon), or as long as it is not
-// stored.
+// stored. Single messages of a resident page can be offloaded; see OffloadedMessages.
 struct Page {
   PageNumber number = 0;
   std::size_t level = 0;         // of the ready list
@@ -162,6 +166,8 @@ struct Page {
   // What the live messages have besides their bodies. It is 0 after a restart, until the page is
   // read.
   std::uint64_t header_bytes = 0;
+  std::uint32_t offloaded = 0;        // messages
+  std::uint32_t offloaded_ready = 0;  // those of them that are ready
   MonotonicMs published_min = kNever;
   MonotonicMs own_expiry_min = kNever;  // by the messages' own expiration
   // Messages due before this are in the queue's memory, too; without a value: none is.
@@ -177,12 +183,16 @@ struct Page {
   bool values_unknown = false;  // So are the deduplication values of its messages.
   bool survey_only = false;     // It is loading only to learn these, and stays on the disk.
   bool amended = false;         // A message in memory differs in more than `returns` says.
+  bool is_dead = false;         // It was written for kept dead letters.
   PageLocation location;        // if stored
   // By seq. It may include messages that are no longer alive.
   boost::unordered_flat_map<std::uint64_t, PageReturn> returns;
   // What is to be written; null once stored.
   std::shared_ptr<const std::vector<Entry>> run;
 
+  // Whether some of its messages are not in memory.
+  bool has_unread() const { return !resident || offloaded > 0; }
+  bool has_unread_ready() const { return !resident || offloaded_ready > 0; }
   // Sets the count and the byte totals. `entries`: all of its messages that are alive.
   void measure(const std::vector<Entry>& entries);
   PageReturn& note_return(const Entry& entry);

@@ -36,7 +36,7 @@ void PageExpiry::prune_deadlines() {
 }
 
 MonotonicMs PageExpiry::page_deadline(const Page& page) const {
-  if (page.resident || page.count == 0 || settings_.type == config::QueueType::kStream)
+  if (!page.has_unread_ready() || page.count == 0 || settings_.type == config::QueueType::kStream)
     return kNever;
   if (settings_.ignores_expiration) return kNever;
   if (page.unread_due) return *page.unread_due;
@@ -59,7 +59,7 @@ void PageExpiry::look_at_due_pages(MonotonicMs now, Effects* effects) {
   if (due_page_ != 0) {
     if (now < read_due_at_) return;
     const auto at = table_.pages.find(due_page_);
-    if (at != table_.pages.end() && !at->second->resident && at->second->run == nullptr) {
+    if (at != table_.pages.end() && at->second->has_unread_ready() && at->second->run == nullptr) {
       reading_due_page_ = true;
       return request_read(*at->second, effects);
     }

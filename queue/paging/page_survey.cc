@@ -8,7 +8,7 @@ namespace leveret::queue {
 void PageSurvey::start(bool deduplicates, Effects* effects) {
   to_survey_.clear();
   for (const auto& [number, page] : table_.pages) {
-    page->values_unknown = deduplicates && page->stored && !page->resident;
+    page->values_unknown = deduplicates && page->stored && page->has_unread() && !page->is_dead;
     if (page->values_unknown || page->unmeasured) to_survey_.push_back(number);
   }
   // The newest page comes first, because publishers resend their latest messages.

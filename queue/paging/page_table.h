@@ -1,5 +1,6 @@
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -9,6 +10,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "queue/effects.h"
+#include "queue/paging/offloaded_messages.h"
 #include "queue/paging/page.h"
 
 namespace leveret::queue {
@@ -24,6 +26,7 @@ struct PageTable {
   // These two count the ready messages that are only in pages.
   std::uint64_t count = 0;
   std::uint64_t body_bytes = 0;
+  std::unique_ptr<OffloadedMessages> offloaded;  // null until the queue first needs it
 };
 
 // A message of a page that was read back.
@@ -34,6 +37,13 @@ struct LoadedMessage {
   std::uint32_t delivery_count = 0;
   bool redelivered = false;  // it was when the page was written
 };
+
+// Null: the page did not have the message. `messages` are sorted by seq, as a page has them.
+inline const LoadedMessage* find_loaded(const std::vector<LoadedMessage>& messages,
+                                        MessageSeq seq) {
+  const auto at = std::ranges::lower_bound(messages, seq, {}, &LoadedMessage::seq);
+  return at == messages.end() || at->seq != seq ? nullptr : &*at;
+}
 
 // Reads a stored page while its queue waits.
 class PageReader {

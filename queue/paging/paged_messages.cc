@@ -217,6 +217,11 @@ void PagedMessages::leave_failed(Entry& entry, Effects* effects) {
 void PagedMessages::read_ahead(Effects* effects, bool is_awaited) {
   if (table_.count == 0) return;
   for (std::size_t level = ready_.levels(); level-- > 0;) {
+    if (Page* returned = first_offloaded_page(level)) [[unlikely]] {
+      if (ready_.front() == nullptr && (is_awaited || may_read_ahead(*returned)))
+        request_read(*returned, effects);
+      return;
+    }
     const PageNumber number = ready_.first_page(level);
     const std::uint64_t before = ready_.before_first_page(level);
     if (number == 0) {
@@ -235,7 +240,8 @@ void PagedMessages::read_ahead(Effects* effects, bool is_awaited) {
 
 bool PagedMessages::read_first_page(std::size_t level, Effects* effects) {
   const PageNumber number = ready_.first_page(level);
-  Page& page = *table_.find(number);
+  Page* returned = first_offloaded_page(level);
+  Page& page = returned != nullptr ? *returned : *table_.find(number);
   if (page.run == nullptr) {
     request_read(page, effects);
     return false;
@@ -255,6 +261,20 @@ std::vector<Entry> PagedMessages::alive_in_run(const Page& page) const {
     entries.back().page = page.failed ? 0 : page.number;
   }
   return entries;
+}
+
+Entry PagedMessages::entry_of(const Page& page, LoadedMessage message) const {
+  Entry entry;
+  entry.seq = message.seq;
+  entry.message = std::move(message.message);
+  entry.published_at = message.published_at;
+  entry.expires_at = expiry(settings_, *entry.message, entry.published_at);
+  entry.delivery_count = message.delivery_count;
+  entry.page = page.number;
+  entry.redelivered = message.redelivered || mark_.maybe_delivered_before_start(entry.seq.value);
+  entry.appended = page.appended.contains(entry.seq.value);
+  page.apply_return(entry);
+  return entry;
 }
 
 void PagedMessages::load(Page& page, std::vector<Entry> entries) {
@@ -296,16 +316,7 @@ PagedMessages::Loaded PagedMessages::page_loaded(PageNumber number,
   for (LoadedMessage& message : messages) {
     if (!page.alive.contains(message.seq.value)) continue;
     read.insert(message.seq.value);
-    Entry& entry = entries.emplace_back();
-    entry.seq = message.seq;
-    entry.message = std::move(message.message);
-    entry.published_at = message.published_at;
-    entry.expires_at = expiry(settings_, *entry.message, entry.published_at);
-    entry.delivery_count = message.delivery_count;
-    entry.page = number;
-    entry.redelivered = message.redelivered || mark_.maybe_delivered_before_start(entry.seq.value);
-    entry.appended = page.appended.contains(entry.seq.value);
-    page.apply_return(entry);
+    entries.push_back(entry_of(page, std::move(message)));
   }
   if (deduplication != nullptr) {
     page.alive.for_each([&](std::uint64_t seq) {
@@ -397,6 +408,7 @@ void PagedMessages::purge(Deduplication* deduplication, Effects* effects) {
   for (const auto& [number, page] : table_.pages) {
     if (!page->resident) in_pages.push_back(number);
   }
+  purge_offloaded(0, kEverything, deduplication, effects);
   for (PageNumber number : in_pages) {
     settle_page(*table_.find(number), deduplication, effects);
   }
@@ -406,6 +418,7 @@ void PagedMessages::purge(Deduplication* deduplication, Effects* effects) {
 void PagedMessages::purge_page_up_to(PageNumber number, MessageSeq last,
                                      Deduplication* deduplication, Effects* effects) {
   Page& page = *table_.find(number);
+  if (page.resident) return purge_offloaded(number, last.value, deduplication, effects);
   const SeqSet alive = page.alive.trimmed();
   if (alive.last() <= last.value) return settle_page(page, deduplication, effects);
   alive.for_each([&](std::uint64_t seq) {
@@ -435,6 +448,14 @@ const Page* PagedMessages::page_behind(std::size_t level, MessageSeq after) cons
 }
 
 std::optional<Entry> PagedMessages::take(const Entry& shown) {
+  if (const Offloaded* returned = find_offloaded(shown.seq.value)) {
+    if (returned->state != Offloaded::State::kReady) return std::nullopt;
+    Entry entry = shown;
+    entry.journal_file = 0;
+    entry.appended = page_of(*returned).appended.contains(shown.seq.value);
+    entry.page = table_.offloaded->take(shown.seq.value).page;
+    return entry;
+  }
   const auto holds = [&shown](const Page* page) {
     return page != nullptr && !page->resident && page->alive.contains(shown.seq.value);
   };

@@ -25,6 +25,8 @@ struct RestoredQueue {
   // By seq. `page`: counts from 1, a resident one. One that is neither in a page nor in a journal
   // file is appended again.
   std::vector<Entry> entries;
+  // Messages of resident pages that were not kept in memory. `page` counts from 1 here, too.
+  std::vector<std::pair<MessageSeq, Offloaded>> offloaded = {};
   // Seqs that were appended again after their ack. The file with the ack may be deleted first.
   std::vector<std::uint64_t> acks_to_repeat = {};
 };
@@ -48,6 +50,7 @@ class PagedMessages {
         page_sizes_(options.page_sizes),
         journal_file_(options.journal_file),
         budget_(*options.budget),
+        reader_(options.page_reader),
         expiry_(settings, table_, ready, deadlines, budget_),
         survey_(table_, options.page_reader) {}
 
@@ -72,6 +75,32 @@ class PagedMessages {
   }
   // The messages of a page that is not stored yet.
   std::vector<Entry> alive_in_run(const Page& page) const;
+  // The message as its page has it.
+  Entry entry_of(const Page& page, LoadedMessage message) const;
+  PageReader* reader() const { return reader_; }
+
+  // Offloaded messages: paged_messages_random_access.cc.
+
+  // Null if the queue has never had any.
+  OffloadedMessages* offloaded() const { return table_.offloaded.get(); }
+  OffloadedMessages& start_offloading();
+  // Null: the message is not offloaded.
+  const Offloaded* find_offloaded(std::uint64_t seq) const {
+    return table_.offloaded ? table_.offloaded->find(seq) : nullptr;
+  }
+  // Null unless the page exists, and has offloaded messages.
+  Page* page_with_offloaded(PageNumber number) const {
+    Page* page = table_.find(number);
+    return page != nullptr && page->offloaded > 0 ? page : nullptr;
+  }
+  Page& page_of(const Offloaded& message) const { return *table_.find(message.page); }
+  // `loaded`: the same message from its page.
+  Entry entry_of(const Offloaded& message, LoadedMessage loaded) const;
+  // The message leaves its page unread. Returns an entry without a message, for Departures.
+  Entry remove_offloaded(std::uint64_t seq, Effects* effects);
+  // Settles the offloaded ready messages up to `last` of that page, or of all pages for 0.
+  void purge_offloaded(PageNumber page, std::uint64_t last, Deduplication* deduplication,
+                       Effects* effects);
 
   // To the disk and back; QueueStorage has the contracts of the functions that it passes on.
 
@@ -110,7 +139,7 @@ class PagedMessages {
     settle_page(*table_.pages.at(number), deduplication, effects);
   }
   // The same for its messages up to `last`. The size of the others is unknown until they are read.
-  // REQUIRES: it is stored, and not resident.
+  // REQUIRES: it is stored.
   void purge_page_up_to(PageNumber number, MessageSeq last, Deduplication* deduplication,
                         Effects* effects);
   // Where pages were that nobody needs any more; for kPageGone.
@@ -155,7 +184,9 @@ class PagedMessages {
   void append_again(Entry& entry, Effects* effects);
   // Stores the delivery count and the retry time of a message that a consumer has returned.
   void store_return(Entry& entry, Effects* effects);
-  // The entries, sorted by seq, stay in memory.
+  // The same for an offloaded one. REQUIRES: Budget::may_store_return_in_page().
+  void store_return(MessageSeq seq, const Offloaded& message, Effects* effects);
+  // The entries, sorted by seq, stay in memory. They leave the pages that they were in.
   void copy_to_pages(std::size_t level, const std::vector<Entry*>& entries, Effects* effects);
   void write_failed_again(Effects* effects);
   // Fills the ready list with the pages, and with the entries for which is_ready() is true. Returns
@@ -195,6 +226,8 @@ class PagedMessages {
   void load(Page& page, std::vector<Entry> entries);
   void settle_page(Page& page, Deduplication* deduplication, Effects* effects);
   void drop_page(Page& page, Effects* effects);
+  // The page of the level's first offloaded ready message; null: there is none.
+  Page* first_offloaded_page(std::size_t level) const;
 
   const config::QueueSettings& settings_;
   ReadyList& ready_;
@@ -202,6 +235,7 @@ class PagedMessages {
   const PageSizes page_sizes_;
   const std::uint32_t* journal_file_;
   Budget& budget_;
+  PageReader* const reader_;
   PageTable table_;
   PageExpiry expiry_;
   PageSurvey survey_;

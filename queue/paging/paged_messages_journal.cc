@@ -53,6 +53,14 @@ void PagedMessages::store_return(Entry& entry, Effects* effects) {
   add_rewrite(entry, effects).return_only = true;
 }
 
+void PagedMessages::store_return(MessageSeq seq, const Offloaded& message, Effects* effects) {
+  if (!budget_.may_store_return()) return;
+  page_of(message).returns[seq.value] = {.delivery_count = message.delivery_count,
+                                         .is_durable = true};
+  add_rewrite({.seq = seq, .message = nullptr, .delivery_count = message.delivery_count}, effects)
+      .return_only = true;
+}
+
 void PagedMessages::copy_to_pages(std::size_t level, const std::vector<Entry*>& entries,
                                   Effects* effects) {
   // Seqs of other pages must not lie between those of one.
@@ -70,6 +78,9 @@ void PagedMessages::copy_to_pages(std::size_t level, const std::vector<Entry*>& 
     for (; i < entries.size() && bytes < page_sizes_.page_bytes; ++i) {
       const std::uint64_t seq = entries[i]->seq.value;
       if (seq - first >= kPageSeqsMax || (border != borders.end() && seq > *border)) break;
+      entries[i]->journal_file = needed_journal_file(*entries[i]);
+      settle_in_page(*entries[i], effects);
+      entries[i]->page = 0;
       run->push_back(*entries[i]);
       bytes += entries[i]->message->footprint();
     }
@@ -121,6 +132,8 @@ bool PagedMessages::restore(RestoredQueue restored,
     page.level = std::min(page.level, ready_.levels() - 1);
     if (page.resident) {
       if (page.count == 0) continue;
+      // OffloadedMessages counts them again.
+      page.offloaded = 0;
       table_.pages.emplace(last_page_, std::make_unique<Page>(std::move(page)));
     } else {
       pages[page.level].push_back(std::move(page));
@@ -138,6 +151,12 @@ bool PagedMessages::restore(RestoredQueue restored,
     entries[ready_.level_of(*entry.message)].push_back(std::move(entry));
   }
   bool has_loose = false;
+  for (auto& [seq, message] : restored.offloaded) {
+    message.page = numbers[message.page - 1];
+    start_offloading().add(seq.value, message);
+    expiry_.note_deadline(page_of(message));
+    has_loose |= message.state == Offloaded::State::kReady;
+  }
   for (std::size_t level = 0; level < ready_.levels(); ++level) {
     std::size_t at = 0;
     const auto push_until = [&](std::uint64_t seq) {

@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "queue/paging/paged_messages.h"
+#include "queue/selection/retry_waits.h"
 
-// Reading and writing pages anywhere in a level. The pages that a level lists never overlap.
+// Reading and writing pages anywhere in a level. The pages that a level lists never overlap, but
+// offloaded messages may lie anywhere.
 namespace leveret::queue {
 
 std::size_t PagedMessages::index_reaching(std::size_t level, std::uint64_t seq) const {
@@ -28,6 +30,10 @@ PagedMessages::Located PagedMessages::locate(std::size_t level, std::uint64_t fr
   found.entry = ready_.first_from(level, MessageSeq(from));
   if (found.entry != nullptr) found.seq = found.entry->seq.value;
   if (table_.count == 0 || found.seq == from) return found;
+  if (ready_.first_offloaded(level) < found.seq) {
+    const std::uint64_t seq = table_.offloaded->first_ready(level, from);
+    if (seq < found.seq) found = {seq, nullptr, find_offloaded(seq)->page};
+  }
   const auto& numbers = ready_.pages(level);
   for (std::size_t i = index_reaching(level, from); i < numbers.size(); ++i) {
     const Page& page = *find_page(numbers[i]);
@@ -57,7 +63,8 @@ bool PagedMessages::fetch(PageNumber number, Effects* effects) {
   });
   if (fetching_.size() >= kFetchesMax) return false;
   fetching_.push_back(number);
-  page.fetched = page.unchanged = true;
+  page.fetched = true;
+  page.unchanged = !page.resident;
   request_read(page, effects);
   return false;
 }
@@ -116,6 +123,50 @@ void PagedMessages::page_out_loose(std::size_t level, std::uint64_t first, std::
   const PageNumber number =
       move_to_page(level, ready_.take_loose(level, first, last), &unused, effects);
   ready_.insert_page_at(level, index_reaching(level, first), number);
+}
+
+OffloadedMessages& PagedMessages::start_offloading() {
+  if (!table_.offloaded) table_.offloaded = std::make_unique<OffloadedMessages>(table_, ready_);
+  return *table_.offloaded;
+}
+
+Page* PagedMessages::first_offloaded_page(std::size_t level) const {
+  const std::uint64_t seq = ready_.first_offloaded(level);
+  return seq == kEverything ? nullptr : &page_of(*find_offloaded(seq));
+}
+
+Entry PagedMessages::entry_of(const Offloaded& message, LoadedMessage loaded) const {
+  Entry entry = entry_of(page_of(message), std::move(loaded));
+  if (message.was_delivered && entry.redelivered) entry.message = without_retry_time(entry.message);
+  entry.redelivered |= message.redelivered;
+  entry.delivery_count = message.delivery_count;
+  entry.plain_returns = message.plain_returns;
+  return entry;
+}
+
+Entry PagedMessages::remove_offloaded(std::uint64_t seq, Effects* effects) {
+  const Offloaded message = table_.offloaded->take(seq);
+  Page& page = page_of(message);
+  Entry entry;
+  entry.seq = MessageSeq(seq);
+  entry.appended = page.appended.contains(seq);
+  page.alive.erase(seq);
+  page.body_bytes -= message.body_size;
+  page.header_bytes -= page.header_bytes / page.count;
+  if (!entry.appended) page.transient_bytes -= message.body_size;
+  if (--page.count == 0) drop_page(page, effects);
+  return entry;
+}
+
+void PagedMessages::purge_offloaded(PageNumber page, std::uint64_t last,
+                                    Deduplication* deduplication, Effects* effects) {
+  if (!table_.offloaded) return;
+  table_.offloaded->for_each([&](std::uint64_t seq, const Offloaded& message) {
+    if (message.state != Offloaded::State::kReady || seq > last) return;
+    if (page != 0 && message.page != page) return;
+    if (deduplication != nullptr) deduplication->remove(MessageSeq(seq));
+    if (remove_offloaded(seq, effects).appended) add_to_settled_run(seq, effects);
+  });
 }
 
 }  // namespace leveret::queue

@@ -4,8 +4,6 @@
 #include <optional>
 #include <vector>
 
-#include "queue/queue_view.h"
-
 namespace leveret::queue {
 
 namespace {
@@ -20,7 +18,8 @@ std::uint64_t count_transient_in(const Page& page) {
 std::uint64_t QueueStorage::page_out(std::uint64_t bytes, const PageSizes& sizes,
                                      Effects* effects) {
   const auto last_unacked = [this](std::size_t level) {
-    std::uint64_t last = 0;
+    const OffloadedMessages* offloaded = parts_.paged.offloaded();
+    std::uint64_t last = offloaded == nullptr ? 0 : offloaded->last_of(level);
     for (const auto& [seq, unacked] : parts_.unacked) {
       if (seq > last && parts_.ready.level_of(*unacked.entry.message) == level) last = seq;
     }
@@ -33,6 +32,24 @@ std::uint64_t QueueStorage::page_out(std::uint64_t bytes, const PageSizes& sizes
   parts_.paged.due().prune_deadlines();
   unpageable_bytes_ = taken < bytes && sizes.may_write ? bytes_in_memory() : 0;
   return taken;
+}
+
+std::uint64_t QueueStorage::offload(std::uint64_t bytes, const PageSizes& sizes, Effects* effects) {
+  Offloading offloading(parts_, held_);
+  std::uint64_t taken = offloading.drop_bodies(sizes);
+  if (taken < bytes && sizes.may_write)
+    taken += offloading.write_pages(bytes - taken, sizes, effects);
+  return std::min(taken, bytes);
+}
+
+bool QueueStorage::has_stuck_returns() const {
+  if (parts_.selection) return false;
+  for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
+    const bool has_others =
+        parts_.all_unacked().count > 0 || parts_.ready.first_offloaded(level) != kEverything;
+    if (has_others && !parts_.ready.loose(level).empty()) return true;
+  }
+  return false;
 }
 
 std::uint64_t QueueStorage::bytes_in_memory() const {
@@ -95,7 +112,7 @@ void QueueStorage::leave_journal(std::uint32_t up_to, bool rewrite, Effects* eff
 std::uint64_t QueueStorage::bytes_bound_to_journal() {
   std::uint64_t bytes = 0;
   parts_.dead.for_each([&bytes](const Entry& entry) {
-    if (entry.appended) bytes += memory_of(*entry.message);
+    if (entry.appended && entry.page == 0) bytes += memory_of(*entry.message);
   });
   return bytes;
 }
@@ -108,6 +125,14 @@ TransientCounts QueueStorage::count_transient() {
     found.bytes += memory_of(*entry.message);
   };
   parts_.for_each_in_memory(add);
+  if (OffloadedMessages* offloaded = parts_.paged.offloaded()) {
+    offloaded->for_each([&](std::uint64_t seq, const Offloaded& message) {
+      const Page& page = parts_.paged.page_of(message);
+      if (page.appended.contains(seq)) return;
+      ++found.messages;
+      found.bytes += message.body_size + page.header_bytes / page.count + kMessageOverhead;
+    });
+  }
   parts_.paged.for_each_page([&found](const Page& page) {
     const std::uint64_t count = count_transient_in(page);
     if (count == 0) return;
@@ -154,14 +179,28 @@ void QueueStorage::visit_transient(PageReader& reader,
     if (page.run != nullptr) {
       entries = parts_.paged.alive_in_run(page);
     } else if (auto loaded = reader.read_now(page.location)) {
-      entries = QueueView(parts_).still_ready(page.number, MessageSeq(0), std::move(*loaded));
+      for (LoadedMessage& message : *loaded)
+        entries.push_back(parts_.paged.entry_of(page, std::move(message)));
     }
-    // still_ready() also returns entries in memory that lie between those of the page.
     return std::ranges::all_of(entries, [&](const Entry& entry) {
       const std::uint64_t seq = entry.seq.value;
       return !page.alive.contains(seq) || page.appended.contains(seq) || pass(entry);
     });
   };
+  bool wants_more = true;
+  const auto is_transient = [this](std::uint64_t seq, const Offloaded& message) {
+    return !parts_.paged.page_of(message).appended.contains(seq);
+  };
+  parts_.read_offloaded(&reader, is_transient, [&](const Offloaded& message, Entry entry) {
+    if (message.state == Offloaded::State::kDead) {
+      KeptDeadLetters::Letter letter{entry, static_cast<DeadLetterReason>(message.detail)};
+      letter.note_death();
+      return wants_more = visit(letter.entry);
+    }
+    entry.redelivered |= message.state != Offloaded::State::kReady;
+    return wants_more = pass(std::move(entry));
+  });
+  if (!wants_more) return;
   for (const Source& source : sources) {
     if (!(source.page != nullptr ? pass_page(*source.page) : pass(*source.entry))) return;
   }

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "queue/paging/offloading.h"
 #include "queue/queue_counts.h"
 #include "queue/queue_parts.h"
 
@@ -12,7 +13,7 @@ namespace leveret::queue {
 // No message becomes ready, is delivered or leaves the queue here.
 class QueueStorage {
  public:
-  explicit QueueStorage(QueueParts& parts) : parts_(parts) {}
+  QueueStorage(QueueParts& parts, const HeldDeaths& held) : parts_(parts), held_(held) {}
 
   // For a new message that joins the ready list.
   void note_waiting(const Message& message) {
@@ -25,9 +26,27 @@ class QueueStorage {
   std::uint64_t page_out(std::uint64_t bytes, Effects* effects) {
     return page_out(bytes, parts_.paged.sizes(), effects);
   }
+  // As page_out(), for unacked messages and dead letters that wait; see Offloading.
+  std::uint64_t offload(std::uint64_t bytes, const PageSizes& sizes, Effects* effects);
+  // Whether offload() may find ready messages that page_out() cannot take.
+  bool has_stuck_returns() const;
   void page_failed(PageNumber number, Effects* effects);
   // Bytes of memory that ready messages take, roughly.
   std::uint64_t bytes_in_memory() const;
+  // The same for unacked messages and dead letters.
+  std::uint64_t unsettled_bytes_in_memory() const {
+    return parts_.unacked.body_bytes() + parts_.dead.body_bytes_in_memory() +
+           (parts_.unacked.size() + parts_.dead.by_seq().size()) *
+               (kMessageOverhead + header_bytes_);
+  }
+  std::uint64_t offloaded_count() const {
+    return parts_.paged.offloaded() ? parts_.paged.offloaded()->size() : 0;
+  }
+  // Some messages still count as unacked, because their settlements wait for a page.
+  bool has_pending_settlements() const {
+    return parts_.paged.offloaded() != nullptr &&
+           parts_.paged.offloaded()->first_settling() != kEverything;
+  }
   // What page_out() had to leave in memory when it last found too little; 0 if it found enough.
   std::uint64_t unpageable_bytes() const { return unpageable_bytes_; }
   // As bytes_in_memory(), if all pages were read.
@@ -51,6 +70,7 @@ class QueueStorage {
 
  private:
   QueueParts& parts_;
+  const HeldDeaths& held_;
   std::uint64_t header_bytes_ = 0;  // moving average over the messages that had to wait
   std::uint64_t unpageable_bytes_ = 0;
 };

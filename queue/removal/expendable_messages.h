@@ -40,8 +40,8 @@ class ExpendableMessages {
   bool may_exist() const { return !scan_.has_seen_all(parts_.last_seq); }
   bool includes(const Entry& entry);
   // For an entry that is about to return to the ready list.
-  void note_returned(const Entry& entry) {
-    scan_.look_again(parts_.ready.level_of(*entry.message), entry.seq.value, parts_.ready.size());
+  void note_returned(std::size_t level, MessageSeq seq) {
+    scan_.look_again(level, seq.value, parts_.ready.size());
   }
 
  private:

@@ -4,9 +4,6 @@ namespace leveret::queue {
 
 namespace {
 
-// A queue may hold so much however short memory is.
-constexpr std::uint64_t kHeldAlwaysBytes = std::uint64_t{256} * 1024;
-
 bool is_settlement(DeadLetterReason reason) {
   return reason == DeadLetterReason::kRejected || reason == DeadLetterReason::kDeliveryLimit;
 }
@@ -18,9 +15,6 @@ Room HeldDeaths::claim_room(const Message& message, DeadLetterReason reason) {
     return departures_.keeps(discard_reason_of(reason)) ? parts_.budget.claim_discard(message)
                                                         : Room::kYes;
   if (awaits_target_) return Room::kNoDisk;
-  if (parts_.dead.retry_at() != kNever && parts_.budget.is_memory_short() &&
-      parts_.dead.body_bytes() + parts_.dead.size() * kMessageOverhead > kHeldAlwaysBytes)
-    return Room::kNoMemory;
   return parts_.budget.claim_dead_letter(message, reason);
 }
 
@@ -45,6 +39,21 @@ void HeldDeaths::discard(const Entry& entry, DeadLetterReason reason, Effects* e
   review_pause();
 }
 
+void HeldDeaths::discard_offloaded(MessageSeq seq, DeadLetterReason reason, Effects* effects) {
+  const Offloaded& message = *parts_.paged.find_offloaded(seq.value);
+  if (!waiting_) {
+    waiting_ = std::make_unique<Waiting>(Waiting{{}, Room::kSoon, parts_.last_seq});
+    waiting_->awaits_page = true;
+    request_read(parts_.paged.page_of(message), effects);
+  }
+  ++waiting_->settled;
+  ++waiting_->count;
+  waiting_->body_bytes += message.body_size;
+  waiting_->deaths.push_back({seq, reason});
+  if (parts_.selection) parts_.selection->note_removed(seq);
+  review_pause();
+}
+
 void HeldDeaths::expire_in_page(MessageSeq seq, Effects* effects) {
   const Entry* due = parts_.paged.due().find_soon(seq);
   if (due == nullptr || hold_death(*due->message, {seq, DeadLetterReason::kExpired, true})) return;
@@ -52,21 +61,14 @@ void HeldDeaths::expire_in_page(MessageSeq seq, Effects* effects) {
     departures_.dead_letter(*entry, DeadLetterReason::kExpired, effects);
 }
 
-// Consumers that reject a paged backlog would otherwise bring all of it into memory.
 void HeldDeaths::review_pause() {
   constexpr std::uint64_t kWaitingBytesMax = std::uint64_t{8} << 20;
   if (Waiting* held = waiting_.get()) {
     // Clients wait until their rejections are stored, so more rejections must not keep coming.
-    const bool is_behind =
-        held->room == Room::kSoon && (held->settled > 0 || held->memory() > kWaitingBytesMax);
-    held->pauses_queue =
-        is_behind || (held->memory() > kHeldAlwaysBytes && parts_.budget.is_memory_short());
+    held->pauses_queue = held->room == Room::kSoon && !held->awaits_page &&
+                         (held->settled > 0 || held->memory() > kWaitingBytesMax);
   }
   parts_.consumers.set_queue_paused(parts_.settings.paused || pauses_queue());
-}
-
-bool HeldDeaths::reads_dead_letters() const {
-  return has_due_letters() || (parts_.settings.dead_letter_exchange && parts_.exceeds_limits());
 }
 
 bool HeldDeaths::has_due_letters() const {
@@ -82,10 +84,22 @@ void HeldDeaths::flush(Effects* effects) {
 }
 
 bool HeldDeaths::release_death(Death death, bool asks, Effects* effects) {
-  const Entry* held = death.in_page ? parts_.paged.due().find_soon(death.seq)
-                                    : &parts_.unacked.find(death.seq.value)->entry;
-  // Its page has been read or purged since.
-  if (held == nullptr) return true;
+  if (const Offloaded* message = parts_.paged.find_offloaded(death.seq.value);
+      message != nullptr && !death.in_page) {
+    request_read(parts_.paged.page_of(*message), effects);
+    waiting_->room = Room::kSoon;
+    waiting_->awaits_page = true;
+    return false;
+  }
+  const Unacked* in_memory = death.in_page ? nullptr : parts_.unacked.find(death.seq.value);
+  const Entry* held = death.in_page          ? parts_.paged.due().find_soon(death.seq)
+                      : in_memory != nullptr ? &in_memory->entry
+                                             : nullptr;
+  // Its page has been read, purged or lost since.
+  if (held == nullptr) {
+    if (is_settlement(death.reason)) --waiting_->settled;
+    return true;
+  }
   if (const Room room = asks ? claim_room(*held->message, death.reason) : Room::kYes;
       room != Room::kYes) {
     waiting_->room = room;
@@ -106,6 +120,7 @@ bool HeldDeaths::release_death(Death death, bool asks, Effects* effects) {
 void HeldDeaths::release(MonotonicMs now, Effects* effects) {
   constexpr MonotonicMs kSpacePollMs = 100;
   auto& deaths = waiting_->deaths;
+  waiting_->awaits_page = false;
   while (!deaths.empty() && release_death(deaths.front(), /*asks=*/true, effects))
     deaths.pop_front();
   waiting_->retry_at = now + kSpacePollMs;

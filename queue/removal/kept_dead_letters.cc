@@ -23,6 +23,11 @@ bool KeptDeadLetters::is_stored_retry(const Effect& dead) {
   return dead.delivery_count >= kDeadCount;
 }
 
+std::optional<DeadLetterReason> KeptDeadLetters::reason_in(std::uint32_t delivery_count) {
+  if (delivery_count < kDeadCount) return std::nullopt;
+  return static_cast<DeadLetterReason>(delivery_count - kDeadCount);
+}
+
 void KeptDeadLetters::keep(const Entry& entry, DeadLetterReason reason, Effects* effects) {
   body_bytes_ += entry.message->body_size();
   announce(letters_.emplace(entry.seq.value, Letter{entry, reason}).first->second, effects);
@@ -62,13 +67,39 @@ void KeptDeadLetters::retry(MonotonicMs now, Effects* effects) {
 }
 
 bool KeptDeadLetters::restore(const Entry& entry, MonotonicMs now) {
-  if (entry.delivery_count < kDeadCount) return false;
-  const auto reason = static_cast<DeadLetterReason>(entry.delivery_count - kDeadCount);
-  body_bytes_ += entry.message->body_size();
-  letters_.emplace(entry.seq.value, Letter{entry, reason, /*waits=*/true});
-  ++waiting_;
-  retry_at_ = now + kRetryMs;
+  const std::optional<DeadLetterReason> reason = reason_in(entry.delivery_count);
+  if (!reason) return false;
+  restore_offloaded(entry.message->body_size(), now);
+  reload(entry, *reason);
   return true;
+}
+
+void KeptDeadLetters::offload(MessageSeq seq) {
+  ++offloaded_;
+  offloaded_bytes_ += letters_.extract(seq.value).mapped().entry.message->body_size();
+}
+
+void KeptDeadLetters::restore_offloaded(std::uint64_t body_size, MonotonicMs now) {
+  ++offloaded_;
+  ++waiting_;
+  offloaded_bytes_ += body_size;
+  body_bytes_ += body_size;
+  retry_at_ = now + kRetryMs;
+}
+
+void KeptDeadLetters::reload(const Entry& entry, DeadLetterReason reason) {
+  --offloaded_;
+  offloaded_bytes_ -= entry.message->body_size();
+  letters_.emplace(entry.seq.value, Letter{entry, reason, /*waits=*/true});
+  // It is tried before it can be offloaded again.
+  retry_from_ = std::min(retry_from_, entry.seq.value);
+}
+
+void KeptDeadLetters::forget_offloaded(std::uint64_t body_size) {
+  --offloaded_;
+  --waiting_;
+  offloaded_bytes_ -= body_size;
+  body_bytes_ -= body_size;
 }
 
 void KeptDeadLetters::retry_at_once(MonotonicMs now, Effects* effects) {

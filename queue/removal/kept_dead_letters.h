@@ -14,7 +14,7 @@ namespace leveret::queue {
 
 // Dead letters that a queue keeps until they can be delivered (strategy at-least-once, or rules
 // that are too costly), and when
-// each is tried again. They are in memory, and count toward the queue's limits.
+// each is tried again. They count toward the queue's limits. Letters that wait can be offloaded.
 class KeptDeadLetters {
  public:
   struct Letter {
@@ -33,6 +33,8 @@ class KeptDeadLetters {
 
   // Whether this kDeadLetter is a further attempt for a stored letter.
   static bool is_stored_retry(const Effect& dead);
+  // The reason that Letter::note_death() has written into this count; empty: it has not.
+  static std::optional<DeadLetterReason> reason_in(std::uint32_t delivery_count);
   // Adds the letter's first kDeadLetter effect.
   void keep(const Entry& entry, DeadLetterReason reason, Effects* effects);
   // For a letter whose kDeadLetter effect is already under way.
@@ -50,10 +52,25 @@ class KeptDeadLetters {
   void retry_at_once(MonotonicMs now, Effects* effects);
   MonotonicMs retry_at() const { return retry_at_; }
 
+  // An offloaded letter still counts here, and waits.
+  void offload(MessageSeq seq);
+  void restore_offloaded(std::uint64_t body_size, MonotonicMs now);
+  void reload(const Entry& entry, DeadLetterReason reason);
+  void forget_offloaded(std::uint64_t body_size);
+
+  // Those in memory.
   const std::map<std::uint64_t, Letter>& by_seq() const { return letters_; }
-  std::size_t size() const { return letters_.size(); }
+  std::uint64_t body_bytes_in_memory() const { return body_bytes_ - offloaded_bytes_; }
+  std::size_t size() const { return letters_.size() + offloaded_; }
   std::uint64_t body_bytes() const { return body_bytes_; }
-  // Calls visit(Entry&) for each.
+  // Calls visit(Letter&) for each in memory that waits.
+  template <typename Visit>
+  void for_each_waiting(const Visit& visit) {
+    for (auto& [seq, letter] : letters_) {
+      if (letter.waits) visit(letter);
+    }
+  }
+  // Calls visit(Entry&) for each in memory.
   template <typename Visit>
   void for_each(Visit&& visit) {
     for (auto& [seq, letter] : letters_) visit(letter.entry);
@@ -65,6 +82,8 @@ class KeptDeadLetters {
   std::map<std::uint64_t, Letter> letters_;  // by seq
   std::uint64_t body_bytes_ = 0;
   std::uint64_t waiting_ = 0;
+  std::uint64_t offloaded_ = 0;
+  std::uint64_t offloaded_bytes_ = 0;
   std::uint64_t retry_from_ = 0;  // the seq that is next
   MonotonicMs retry_at_ = kNever;
 };

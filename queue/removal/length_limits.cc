@@ -66,11 +66,13 @@ void LengthLimits::count_removal(SettleKind kind, std::span<const MessageSeq> se
        excess_over(parts_.settings.max_length_bytes, parts_.dead.body_bytes()) > 0))
     return;
   for (const MessageSeq seq : seqs) {
-    const Unacked* unacked = parts_.unacked.find(seq.value);
-    if (unacked == nullptr) continue;
-    removal->all = with_message(removal->all, *unacked->entry.message);
-    if (parts_.consumers.find(unacked->consumer) != nullptr)
-      removal->of_consumers = with_message(removal->of_consumers, *unacked->entry.message);
+    const auto delivery = parts_.find_delivery(seq);
+    if (!delivery) continue;
+    const auto add_to = [&delivery](Reservation& room) {
+      room = {room.count + 1, room.body_bytes + delivery->body_size};
+    };
+    add_to(removal->all);
+    if (parts_.consumers.find(delivery->consumer) != nullptr) add_to(removal->of_consumers);
   }
 }
 

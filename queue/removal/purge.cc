@@ -78,7 +78,28 @@ void Purge::count_unread(std::uint64_t dropped) {
   if (parts_.selection && dropped > 0) parts_.selection->sweep();
 }
 
+void Purge::drop_offloaded(Effects* effects, bool with_held) {
+  using enum Offloaded::State;
+  OffloadedMessages& offloaded = *parts_.paged.offloaded();
+  const bool is_kept = !with_held && departures_.keeps(reason_);
+  offloaded.for_each([&](std::uint64_t seq, Offloaded message) {
+    if (message.state == kReady || (message.state == kDying && !with_held)) return;
+    if (message.state == kUnacked) parts_.unacked.give_credit_back(ConsumerId(message.detail));
+    if (is_kept) {
+      message.state = kReady;
+      offloaded.replace(seq, message);
+      ++returned_;
+      return;
+    }
+    departures_.count_discard({reason_});
+    if (parts_.deduplication) parts_.deduplication->remove(MessageSeq(seq));
+    if (parts_.paged.remove_offloaded(seq, effects).appended) add_to_settled_run(seq, effects);
+  });
+  if (parts_.selection) parts_.selection->sweep();
+}
+
 void Purge::drop_unsettled(Effects* effects, bool with_held) {
+  if (parts_.paged.offloaded() != nullptr) drop_offloaded(effects, with_held);
   std::exchange(parts_.dead, {}).for_each([&](const Entry& entry) {
     departures_.drop(entry, {reason_}, effects);
   });

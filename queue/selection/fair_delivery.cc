@@ -16,8 +16,9 @@ FairDelivery::FairDelivery(Selection& selection, const Selection::Parts& parts,
       allowance_(parts_.paged.sizes()) {
   turns_.set_limit(*parts_.settings.group_concurrency);
   for (const auto& consumers : parts_.consumers.groups()) consumers->refused_tickets.restart_at(0);
-  for (const Entry* entry : unacked)
-    turns_.add_active(inspector_.key_of(*entry), selection_.place_of(*entry));
+  selection_.for_each_unacked(unacked, [this](const Entry& entry) {
+    turns_.add_active(inspector_.key_of(entry), selection_.place_of(entry));
+  });
 }
 
 bool FairDelivery::has_indexed_all() const {
@@ -191,7 +192,7 @@ bool FairDelivery::unpark(Effects* effects) {
 
 bool FairDelivery::start_read(PageNumber number, Effects* effects) {
   const Page* page = parts_.paged.find_page(number);
-  if (page == nullptr || page->resident || page->fetched) return true;
+  if (page == nullptr || !page->has_unread_ready() || page->fetched) return true;
   if (parts_.paged.fetch(number, effects)) return true;
   if (page->fetched && allowance_.allows_read()) allowance_.note_read(*page);
   return page->fetched;
@@ -214,7 +215,7 @@ bool FairDelivery::end_wait(MonotonicMs now) {
 
 void FairDelivery::sweep() {
   const auto is_active = [this](MessagePlace place) {
-    return waits_.contains(place.seq) || parts_.find_unacked(place.seq) != nullptr;
+    return waits_.contains(place.seq) || parts_.is_unacked(place.seq);
   };
   std::uint64_t oldest_seq = kEverything;
   for (std::size_t level = 0; level < parts_.ready.levels(); ++level)

@@ -23,7 +23,7 @@ Selection::Selection(Parts parts, const Unacked& unacked, MonotonicMs now)
     : parts_(std::move(parts)),
       exists_([this](MessagePlace place) {
         return parts_.paged.locate(place.level, place.seq).seq == place.seq ||
-               parts_.find_unacked(place.seq) != nullptr;
+               parts_.is_unacked(place.seq);
       }),
       started_at_(now),
       scans_(std::make_unique<ScanSet>(parts_.consumers)) {
@@ -41,13 +41,21 @@ void Selection::regroup(const Unacked& unacked) {
   inspector_.forget();
   involved_.clear();
   fair_.reset();
+  has_incomplete_groups_ = false;
   if (inspector_.has_groups() && parts_.settings.groups_take_turns()) {
     fair_ = std::make_unique<FairDelivery>(*this, parts_, inspector_, waits_, exists_, unacked);
   } else if (inspector_.has_groups()) {
-    for (const Entry* entry : unacked) add_to_group(*entry);
+    for_each_unacked(unacked, [this](const Entry& entry) { add_to_group(entry); });
   }
   grouped_up_to_ = 0;
   restart_scans();
+}
+
+void Selection::for_each_unacked(const Unacked& unacked,
+                                 const std::function<void(const Entry&)>& visit) {
+  has_incomplete_groups_ = !parts_.visit_offloaded(visit);
+  inspector_.forget();
+  for (const Entry* entry : unacked) visit(*entry);
 }
 
 bool Selection::have_same_group(const Entry& before, const Entry& after) {

@@ -48,6 +48,14 @@ class Selection {
     const std::uint64_t& last_seq;
     FieldReader* reader;  // May be null if the queue has neither selectors nor groups.
     std::function<const Entry*(std::uint64_t seq)> find_unacked;  // Null: it is not unacked.
+    // Blocks while it reads the unacked messages that are offloaded. False: some were unreadable.
+    std::function<bool(const std::function<void(const Entry&)>&)> visit_offloaded;
+
+    // With the offloaded messages, which find_unacked() does not find.
+    bool is_unacked(std::uint64_t seq) const {
+      const Offloaded* message = paged.find_offloaded(seq);
+      return message != nullptr ? message->is_unacked() : find_unacked(seq) != nullptr;
+    }
   };
   using Unacked = std::vector<const Entry*>;
 
@@ -59,6 +67,10 @@ class Selection {
 
   // Must be called after group_by or groups_take_turns() has changed.
   void regroup(const Unacked& unacked);
+  // The last regroup() could not read some offloaded messages.
+  bool has_incomplete_groups() const { return has_incomplete_groups_; }
+  // Visits the offloaded unacked messages, and then those given.
+  void for_each_unacked(const Unacked& unacked, const std::function<void(const Entry&)>& visit);
   // For two versions of one message. If this is false, regroup() must follow.
   bool have_same_group(const Entry& before, const Entry& after);
   // Must be called after group_concurrency or delivery_rate has changed.
@@ -84,6 +96,7 @@ class Selection {
 
   // For an entry that is about to return to the ready list. It is available at `due`, or at once.
   void note_returned(const Entry& entry, std::optional<MonotonicMs> due);
+  void note_returned(MessagePlace offloaded) { make_available(offloaded); }
   // Must precede note_returned(): the entry lets the other ready messages go first.
   void give_way(const Entry& entry, MonotonicMs now) {
     yielded_.add(place_of(entry), parts_.last_seq, now);
@@ -197,6 +210,7 @@ class Selection {
   std::uint64_t grouped_up_to_ = 0;  // All ready messages up to this seq are in their groups.
   // Followers that are unacked, because they were delivered before group_by was set.
   std::uint64_t unacked_followers_ = 0;
+  bool has_incomplete_groups_ = false;
   RetryWaits waits_;
   YieldedMessages yielded_;
   MonotonicMs yield_ends_at_ = kNever;

@@ -51,8 +51,8 @@ void QueueStore::append(Key key, const Effect& effect) {
     }
     if (effect.return_only) {
       const Entry published_at_zero{.seq = effect.seq, .message = effect.message};
-      return batch_.add_return(
-          {target.place, effect.delivery_count, read_retry_time(published_at_zero)});
+      const auto retry = effect.message ? read_retry_time(published_at_zero) : std::nullopt;
+      return batch_.add_return({target.place, effect.delivery_count, retry});
     }
   }
   if (effect.rewritten || open_records_ == 0) {

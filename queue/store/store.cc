@@ -104,7 +104,7 @@ void Store::visit_restored(StoreId id, const std::function<void(Entry&)>& visit)
   if (at == recovered_.queues.end()) return;
   for (Entry& entry : at->second.entries) visit(entry);
   for (const Page& page : at->second.pages) {
-    if (page.resident) continue;
+    if (!page.has_unread()) continue;
     // The worker does not touch the segments before the loops run.
     PageRead found = segments_.try_read(id, page.location, options_.on_damage);
     if (found.error) {
@@ -131,7 +131,7 @@ std::pair<std::uint64_t, std::uint64_t> Store::size_of_unclaimed(StoreId id) {
   std::uint64_t bytes = 0;
   for (const Entry& entry : at->second.entries) bytes += entry.message->body_size();
   for (const Page& page : at->second.pages) {
-    if (page.resident) continue;
+    if (!page.has_unread()) continue;
     messages += page.count;
     bytes += page.unmeasured ? page.location.total_bytes() : page.body_bytes;
   }
@@ -158,7 +158,7 @@ std::pair<std::uint64_t, std::uint64_t> Store::drop_unclaimed() {
   for (const auto& [id, queue] : recovered_.queues) {
     std::uint64_t here = queue.entries.size();
     for (const Page& page : queue.pages) {
-      if (!page.resident) here += page.count;
+      if (page.has_unread()) here += page.count;
       pages.push_back(page.location);
     }
     messages += here;

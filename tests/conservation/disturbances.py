@@ -113,5 +113,65 @@ def read_error(scene):
         scene.wait_until(lambda: read() == count, lambda: f"lost: {count - len(received)} messages of the backlog")
 
 
-ON_ONE_BROKER = [stop, reload, user_change, costly_rule, read_error]
-ON_A_CLUSTER = [stop, reload, user_change, costly_rule, handover]
+@contextlib.contextmanager
+def other_team(scene):
+    """Yields a function that opens a connection in another vhost, and returns its channel."""
+    scene.api("PUT", "vhosts/team")
+    scene.api("PUT", "permissions/team/guest", {"configure": ".*", "write": ".*", "read": ".*"})
+    with contextlib.ExitStack() as stack:
+        def open_channel():
+            connection = pika.BlockingConnection(pika.ConnectionParameters(*scene.address, "team", heartbeat=0))
+            stack.enter_context(contextlib.suppress(*DISCONNECTED))
+            return stack.enter_context(connection).channel()
+
+        yield open_channel
+        scene.check_progress(scene.applications, windows=4)
+        scene.api("DELETE", "vhosts/team")
+
+
+def hung_consumers(scene):
+    """Some never acknowledge, and hold more than the paging budget. Others never read."""
+    with other_team(scene) as open_channel:
+        channel, received = open_channel(), []
+        channel.confirm_delivery()
+        for queue in ("unacked", "unread"):
+            channel.queue_declare(queue, durable=True)
+            for _ in range(60):
+                channel.basic_publish("", queue, bytes(1_000_000), PERSISTENT)
+        for _ in range(4):
+            open_channel().basic_consume("unread", print)
+        channel.basic_consume("unacked", lambda *_: received.append(1))
+        scene.wait_until(lambda: channel.connection.sleep(0.01) or len(received) == 60,
+                         lambda: f"stuck: a consumer without a prefetch limit got {len(received)} of 60")
+
+
+def leak(scene):
+    """Channels are opened until the broker refuses them."""
+    with other_team(scene) as open_channel:
+        scene.api("PUT", "vhost-limits/team/max-channels", {"value": 500})
+        connection, opened = open_channel().connection, 1
+        with contextlib.suppress(*DISCONNECTED):
+            while opened <= 500:
+                connection.channel()
+                opened += 1
+        assert opened == 500, f"{opened} channels were opened under a limit of 500"
+
+
+def full_vhost(scene):
+    with other_team(scene) as open_channel:
+        scene.api("PUT", "vhost-limits/team/max-bytes", {"value": 100_000})
+        channel, notices = open_channel(), []
+        channel.connection.add_on_connection_blocked_callback(lambda *notice: notices.append(notice))
+        channel.queue_declare("backlog", durable=True)
+
+        def is_blocked():
+            channel.basic_publish("", "backlog", bytes(5000), PERSISTENT)
+            channel.connection.sleep(0.02)
+            return notices
+
+        scene.wait_until(is_blocked, lambda: "the publisher of a full vhost is not blocked")
+
+
+OF_ANOTHER_TEAM = [hung_consumers, leak, full_vhost]
+ON_ONE_BROKER = [stop, reload, user_change, costly_rule, read_error, *OF_ANOTHER_TEAM]
+ON_A_CLUSTER = [stop, reload, user_change, costly_rule, handover, *OF_ANOTHER_TEAM]

@@ -23,7 +23,7 @@ QUEUE_KINDS = [
     {"x-delayed-retry-type": "all", "x-delayed-retry-min": 1500},
     QUORUM | {"x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish"},
 ]
-STEPS = ["publish", "abandon", "requeue", "reject", "expire", "shorten", "stall", "fill_disk", "restart", "kill"]
+STEPS = ["publish", "abandon", "requeue", "reject", "expire", "shorten", "stall", "hoard", "fill_disk", "restart", "kill"]
 BYSTANDERS = [f"bystander{number}" for number in range(4)]
 NOISE = random.Random(0).randbytes(MEBI)
 
@@ -180,6 +180,14 @@ class PressureScenario:
     def stall(self):
         self.stalled += [self.consumer(name, 0, buffer=4096) for name in self.plan.queues]
         time.sleep(0.5)
+
+    def hoard(self):
+        """Consumers take what they can get, and keep it unacked during the next steps."""
+        clients = [self.consumer(name, 0) for name in self.plan.queues]
+        end = time.monotonic() + 2
+        while time.monotonic() < end and list(self.receive(clients, 0.3)):
+            pass
+        self.stalled += clients
 
     def drop_stalled(self):
         while self.stalled:

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from broker import Broker
-from bulk import CHANNEL, BulkConnection, Publish, Refused, ack_frame
+from bulk import CHANNEL, BulkConnection, Publish, Refused, ack_frame, nack_frame
 from cgroups import memory_group
 from disk_faults import FAILURES
 from disks import NotPossible
@@ -132,18 +132,81 @@ def hoarder(container, size):
     count = container.fill(size)
     greedy = container.client()
     greedy.call("basic.consume", queue="jobs")
-    while greedy.events(1):
-        pass
+    got = 0
+    while events := greedy.events(1):
+        got += len(events)
+    assert got == count or "memory is full" in container.broker.output(), f"it got {got} of {count}"
     container.publish(Publish("", "jobs").frames(b"more"), 10)
     greedy.drop()
     container.drain("jobs", count + 10)
 
 
+def largest_holder(container):
+    """Even the entries of its messages do not fit. Only that consumer waits, until it acknowledges."""
+    count = container.limit * 5_000_000 // (256 * MEBI)
+    container.declare("jobs", "other")
+    container.publish(Publish("", "jobs").frames(bytes(16)), count)
+    greedy, got = container.client(), 0
+    greedy.call("basic.consume", queue="jobs")
+    while (events := greedy.events(0.2)) or "memory is full" not in container.broker.output():
+        got += len(events)
+        assert got < count, "the consumer never had to wait"
+    container.publish(Publish("", "other").frames(bytes(10000)), 5000)
+    container.drain("other", 5000)
+    while got < count:
+        greedy.send(ack_frame(got, multiple=True))
+        got += len(expect(greedy))
+    assert "memory alarm" not in container.broker.output()
+
+
+def two_hoarders(container):
+    """They get every other message. One dies, and then the broker does."""
+    container.declare("jobs")
+    first, second, count = container.client(), container.client(), container.limit * 2 // 20000
+    for client in (first, second):
+        client.call("basic.qos", prefetch_count=count // 2 + 1)
+        client.call("basic.consume", queue="jobs", arguments={"x-rule": "properties.priority >= 0"})
+
+    def take(client, wanted):
+        while wanted > 0:
+            wanted -= len(expect(client))
+
+    with ThreadPoolExecutor() as pool:
+        taken = [pool.submit(take, client, count // 2 - 1) for client in (first, second)]
+        container.publish(Publish("", "jobs").frames(bytes(20000), priority=1), count)
+        for future in taken:
+            future.result()
+    first.drop()
+    picky = container.client()
+    picky.call("basic.consume", queue="jobs", arguments={"x-rule": "properties.priority = 2"})
+    time.sleep(2)
+    container.crash()
+    container.drain("jobs", count)
+
+
+def kept_dead_letters(container):
+    """They wait for a queue that does not exist yet, through a crash."""
+    container.declare("jobs", arguments={
+        "x-queue-type": "quorum", "x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish",
+        "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"})
+    count = container.limit * 3 // 2 // 50000
+    container.publish(Publish("", "jobs").frames(bytes(50000)), count)
+    client, got = container.client(), 0
+    client.call("basic.consume", queue="jobs")
+    while got < count:
+        got += len(expect(client))
+    client.send(nack_frame(count, multiple=True, requeue=False))
+    client.close()
+    container.crash()
+    container.declare("dead")
+    container.drain("dead", count)
+
+
 def getter(container):
     count = container.fill(100000)
     greedy = container.client()
-    while greedy.get("jobs"):
-        pass
+    for got in range(count):
+        assert greedy.get("jobs"), f"the queue is said to be empty after {got} of {count}"
     greedy.drop()
     container.drain("jobs", count)
 
@@ -239,6 +302,7 @@ CASES = {
     "fan-out-100": (fan_out, 100, 16, 100000), "fan-out-1000": (fan_out, 1000, 16, 5000),
     "queues-1k": (many_queues, 1000), "queues-300k": (many_queues, 300000),
     "hoarder-16": (hoarder, 16), "hoarder-1m": (hoarder, MEBI), "getter": (getter,),
+    "largest-holder": (largest_holder,), "two-hoarders": (two_hoarders,), "kept-letters": (kept_dead_letters,),
     "worker": (worker,), "dead-letters": (dead_letters,), "transaction": (transaction,),
     "expiry-100k": (expiry_wave, 100000, 100), "expiry-16": (expiry_wave, 16, 5000),
     "readers-shared": (late_readers, "classic", True), "readers": (late_readers, "classic", False),

@@ -78,7 +78,8 @@ void Bookkeeper::delivered(server::QueueHost& host, const queue::Effect& deliver
         delivery.no_ack ? ", no ack" : "");
   const Id id = lineage_of(*delivery.message).id;
   ledger_.check_delivery(queue, delivery.seq.value, id, delivery.redelivered,
-                         host.core().held_deaths().waiting() != nullptr);
+                         host.core().held_deaths().waiting() != nullptr ||
+                             host.core().storage().has_pending_settlements());
   ledger_.at(queue, id).live = delivery.no_ack ? Copy::Live::kGone : Copy::Live::kUnacked;
 }
 

@@ -90,6 +90,8 @@ void Clients::check_counts() {
   const queue::QueueCounts counts = host_.counts();
   // No effect tells the ledger that a message has died and waits for disk space.
   if (counts.awaits_disk || counts.is_forwarding) return;
+  // Nor that a returned message waits for its page.
+  if (host_.core().storage().has_pending_settlements()) return;
   const auto at_least = [&](const char* what, std::uint64_t value, std::uint64_t persistent,
                             std::uint64_t transient) {
     if (value >= persistent && value <= persistent + transient) return;

@@ -35,6 +35,8 @@ Life::Life(Disk& disk, SimClock& clock, Random& random, Ledger& ledger, Plan& pl
   options.compaction_delay_ms = 0;
   // Half of the plans take a turn for each queue of a saved state.
   if (plan_.page_sizes.page_bytes % 2 != 0) options.state_step = 1;
+  if (plan_.offloads && plan_.page_sizes.page_bytes % 4 != 0)
+    options.recovery.interleaved_bytes = 0;
   options.random = [this] { return random_(); };
   options.on_failed = [this](const std::string& what) { commit_point_->fail(what); };
   options.recovery.on_flaw = in_cluster;

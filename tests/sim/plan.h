@@ -31,6 +31,7 @@ struct Plan {
   bool keeps_books = true;      // of queues, in the Ledger
   bool selects = false;         // Consumers have rules, and queues have groups and retries.
   bool has_stragglers = false;  // Backlogs are paged, and then consumed except for a few messages.
+  bool offloads = false;        // Unacked messages and dead letters leave memory all the time.
   std::vector<QueuePlan> queues;
   std::uint64_t last_durable_name = 0;
   std::uint64_t last_transient_name = std::uint64_t{1} << 63;

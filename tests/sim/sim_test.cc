@@ -41,6 +41,20 @@ TEST(Simulation, OfCompactionLosesNothing) {
   expect_coverage(coverage);
 }
 
+TEST(Simulation, OfOffloadedMessagesLosesNothing) {
+  Simulation::Coverage coverage;
+  run_seeds("LEVERET_SIM_SEEDS", 3000, [&](std::uint64_t seed) {
+    Simulation(seed, coverage, /*selects=*/seed % 3 == 0).with_offloading().run();
+  });
+  std::cout << coverage.crashes_with_offloaded << " crashes with offloaded messages, "
+            << coverage.starts_with_offloaded << " starts with them, "
+            << coverage.starts_with_dead_pages << " with pages of dead letters\n";
+  if (coverage.runs < 500) return;
+  EXPECT_GT(coverage.crashes_with_offloaded, 0U);
+  EXPECT_GT(coverage.starts_with_offloaded, 0U);
+  EXPECT_GT(coverage.starts_with_dead_pages, 0U);
+}
+
 TEST(Simulation, OfSelectorsGroupsAndRetriesKeepsOrderAndWaitsThroughCrashes) {
   Simulation::Coverage coverage;
   run_seeds("LEVERET_SIM_SEEDS", 2000,

@@ -74,6 +74,8 @@ void Simulation::boot() {
   for (const auto& [id, queue] : life_->store().recovered().queues) {
     for (const Page& page : queue.pages)
       has_journal_page |= is_journal_segment(page.location.segment);
+    if (!queue.offloaded.empty()) ++coverage_.starts_with_offloaded;
+    if (std::ranges::any_of(queue.pages, &Page::is_dead)) ++coverage_.starts_with_dead_pages;
   }
   if (has_journal_page) ++coverage_.starts_with_journal_pages;
   if (std::ranges::any_of(disk_.list().value(),
@@ -90,6 +92,9 @@ void Simulation::end_life(bool power_cut) {
     const PageCompaction& compaction = server::store_of(life_->loop(i)).compaction();
     coverage_.pages_moved += compaction.pages_moved();
     if (compaction.is_copying()) ++coverage_.crashes_in_compaction;
+    server::queues_of(life_->loop(i)).for_each([this](server::QueueHost& host) {
+      if (host.core().storage().offloaded_count() > 0) ++coverage_.crashes_with_offloaded;
+    });
   }
   if (life_) coverage_.shared_images += life_->store().segments().references_written();
   life_.reset();

@@ -20,6 +20,9 @@ class Simulation {
     std::uint64_t starts_with_shared_images = 0;
     std::uint64_t starts_with_journal_pages = 0;
     std::uint64_t starts_with_former_journals = 0;
+    std::uint64_t crashes_with_offloaded = 0;
+    std::uint64_t starts_with_offloaded = 0;
+    std::uint64_t starts_with_dead_pages = 0;
   };
 
   // `selects`: see Plan.
@@ -27,6 +30,10 @@ class Simulation {
   Simulation& with_stragglers() {
     plan_.has_stragglers = true;
     plan_.body_max = 300;
+    return *this;
+  }
+  Simulation& with_offloading() {
+    plan_.offloads = true;
     return *this;
   }
   // Throws Violation.

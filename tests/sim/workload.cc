@@ -80,6 +80,7 @@ void Workload::step() {
 void Workload::work(std::size_t loop) {
   Clients* clients = any_clients(loop);
   if (clients == nullptr) return publish(loop);
+  if (plan_.offloads && chance(30)) clients->host().offload(1 + below(20000), plan_.page_sizes);
   switch (below(42)) {
     default:
       return publish(loop);

@@ -10,7 +10,7 @@ namespace {
 
 // How many messages the queue would lose if the page had only these.
 std::uint64_t count_missing(const Page& page, const std::vector<LoadedMessage>& loaded) {
-  if (page.resident) return 0;
+  if (!page.has_unread()) return 0;
   SeqSet missing = page.alive;
   for (const LoadedMessage& message : loaded) missing.erase(message.seq.value);
   return missing.size();

@@ -71,8 +71,10 @@ inline constexpr std::uint32_t kJournalPageFormat = kSharedBodyFormat;
 inline constexpr std::uint32_t kRuleFormat = kSharedBodyFormat;
 // The same for rules with &, hexadecimal numbers or more UTC offsets. No record changes.
 inline constexpr std::uint32_t kMaskRuleFormat = 5;
+// Adds pages of kept dead letters, which older releases would take for ready messages.
+inline constexpr std::uint32_t kDeadPageFormat = 6;
 // The newest that this release reads.
-inline constexpr std::uint32_t kFormatVersion = kMaskRuleFormat;
+inline constexpr std::uint32_t kFormatVersion = kDeadPageFormat;
 std::string encode_file_header(FileKind kind, std::uint32_t version = kFirstFormat);
 enum class FileHeaderCheck : std::uint8_t { kGood, kNotOurs, kNewer };
 FileHeaderCheck check_file_header(std::string_view payload, FileKind kind, std::uint32_t* version);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "queue/message/implicit_priority.h"
+#include "queue/removal/kept_dead_letters.h"
 
 namespace leveret::queue::store {
 
@@ -17,6 +18,13 @@ void sort_by_seq(std::vector<Entry>* entries) {
 }
 
 void InterleavedPages::read(RestoredQueue* restored, std::vector<PageLocation>* gone) {
+  for (std::size_t i = 0; i < restored->pages.size(); ++i) {
+    Page& page = restored->pages[i];
+    page.is_dead = std::ranges::any_of(page.returns, [](const auto& noted) {
+      return KeptDeadLetters::reason_in(noted.second.delivery_count).has_value();
+    });
+    if (page.is_dead) read_page(static_cast<PageNumber>(i + 1), restored, gone);
+  }
   const std::vector<bool> overlaps = overlapping(restored->pages);
   for (std::size_t i = 0; i < restored->pages.size(); ++i) {
     if (overlaps[i]) read_page(static_cast<PageNumber>(i + 1), restored, gone);
@@ -30,7 +38,7 @@ void InterleavedPages::read(RestoredQueue* restored, std::vector<PageLocation>* 
     for (std::size_t i = 0; i < restored->pages.size(); ++i) {
       const Page& page = restored->pages[i];
       if (page.resident || !holds_others(page, restored->entries)) continue;
-      if (++pages_read > kPagesMax) return;
+      if (++pages_read > kPagesMax || page.memory_to_read() > *memory_) return;
       read_page(static_cast<PageNumber>(i + 1), restored, gone);
       sort_by_seq(&restored->entries);
       again = true;
@@ -43,6 +51,7 @@ std::vector<bool> InterleavedPages::overlapping(const std::vector<Page>& pages) 
   std::vector<bool> overlaps(pages.size());
   for (std::size_t i = 0; i < pages.size(); ++i) {
     const Page& page = pages[i];
+    if (page.resident) continue;
     const auto [furthest, first] = reaches_furthest.try_emplace(page.level, i);
     if (first) continue;
     const Page& other = pages[furthest->second];
@@ -79,6 +88,8 @@ void InterleavedPages::read_page(PageNumber number, RestoredQueue* restored,
                                  std::vector<PageLocation>* gone) {
   Page& page = restored->pages[number - 1];
   page.resident = true;
+  const bool stays = page.memory_to_read() <= *memory_;
+  if (stays) *memory_ -= page.memory_to_read();
   SeqSet read(page.alive.first(), page.alive.last());
   page.body_bytes = 0;
   page.unmeasured = false;
@@ -87,18 +98,27 @@ void InterleavedPages::read_page(PageNumber number, RestoredQueue* restored,
     if (!page.alive.contains(message.seq.value) || read.contains(message.seq.value)) continue;
     read.insert(message.seq.value);
     page.body_bytes += message.message->body_size();
-    Entry& entry = restored->entries.emplace_back();
+    Entry entry;
     entry.seq = message.seq;
     entry.message = std::move(message.message);
     entry.published_at = message.published_wall_ms;
     entry.delivery_count = message.delivery_count;
     entry.page = number;
     page.apply_return(entry);
+    if (stays) {
+      restored->entries.push_back(std::move(entry));
+      continue;
+    }
+    restored->offloaded.emplace_back(
+        entry.seq, Offloaded{.page = number,
+                             .body_size = static_cast<std::uint32_t>(entry.message->body_size()),
+                             .delivery_count = entry.delivery_count});
   }
   if (found.error && read.size() < page.alive.size()) read_error_ = found.error;
   page.alive = read;
   page.appended = std::move(read);
   page.count = page.alive.size();
+  page.offloaded = stays ? 0 : static_cast<std::uint32_t>(page.count);
   if (page.count == 0) gone->push_back(page.location);
 }
 

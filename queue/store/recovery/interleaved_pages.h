@@ -13,12 +13,14 @@ void sort_by_seq(std::vector<Entry>* entries);
 
 // Pages of a restored queue that have messages of others between their own, whether these are in
 // memory or in other pages. Of two pages that overlap, the smaller is read into memory.
-// Pages around messages in memory are read too, up to a limit.
+// Pages around messages in memory are read too, up to a limit, and so are pages of dead letters.
 class InterleavedPages {
  public:
-  // `note` is called with what cannot be read.
-  InterleavedPages(Segments& segments, StoreId queue, std::function<void(const Damage&)> note)
-      : segments_(segments), queue_(queue), note_(std::move(note)) {}
+  // `note` is called with what cannot be read. `*memory` is reduced by the bytes that stay in
+  // memory. The messages of pages that do not fit it are offloaded.
+  InterleavedPages(Segments& segments, StoreId queue, std::uint64_t* memory,
+                   std::function<void(const Damage&)> note)
+      : segments_(segments), queue_(queue), memory_(memory), note_(std::move(note)) {}
 
   // REQUIRES: entries and pages are sorted by seq. Pages that turn out to hold nothing are added to
   // *gone.
@@ -34,6 +36,7 @@ class InterleavedPages {
 
   Segments& segments_;
   const StoreId queue_;
+  std::uint64_t* const memory_;
   const std::function<void(const Damage&)> note_;
   DiskFailure read_error_;
 };

@@ -473,10 +473,12 @@ void Recovery::build() {
   read_alive();
   restore_retry_times();
   std::uint64_t budget = options_.measure_bytes;
+  std::uint64_t memory = options_.interleaved_bytes;
   for (auto& [id, restored] : result_.queues) {
     sort_by_seq(&restored.entries);
     if (!options_.read_interleaved) continue;
-    InterleavedPages interleaved(segments_, id, [this](const Damage& damage) { note(damage); });
+    InterleavedPages interleaved(segments_, id, &memory,
+                                 [this](const Damage& damage) { note(damage); });
     interleaved.read(&restored, &result_.gone);
     note_read_error(interleaved.read_error());
     for (Page& page : restored.pages) measure_page(segments_, id, &page, &budget);

@@ -53,6 +53,8 @@ struct RecoveryOptions {
   // Reads pages that have other messages between their own into memory, as queues need it;
   // without, all pages stay where they are.
   bool read_interleaved = true;
+  // Of those pages, so many bytes stay in memory. The messages of the others are offloaded.
+  std::uint64_t interleaved_bytes = 16U << 20;
   // So many journal files are read side by side where their order does not matter. More than one:
   // the disk must bear that.
   unsigned threads = 1;

@@ -42,6 +42,7 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
     if (QueueHost* host = find(mail.queue)) host->grant_credit(mail.consumer, mail.grant);
   });
   loop.at(Step::kDeliver, [this] {
+    if (!dirty_.empty() || budget_.is_due()) page_reads_.review();
     budget_.resume_queues();
     deliver();
     waiting_queues_.admit();

@@ -98,7 +98,8 @@ QueueState QueueHost::report(bool with_details) {
   // A message that waits for room is counted when it enters its target.
   if (!is_waiting_queue(identity_.name) && !settings().holds_discards) totals += added;
   state.memory = sizeof(QueueHost) + sizeof(QueueDispatcher) + core_.storage().bytes_in_memory() +
-                 state.depth.unacked_bytes;
+                 core_.storage().unsettled_bytes_in_memory() +
+                 core_.storage().offloaded_count() * queue::kUnackedEntryBytes;
   state.selection = core_.selection_counts();
   // Totals need the segments of a stream, and the report of a queue with groups logs warnings.
   if (!with_details && !stream_ && !state.selection) return state;
@@ -308,17 +309,32 @@ bool QueueHost::has_only_congested_readers() const {
   });
 }
 
-std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
-  loop_.assert_home();
-  // A page that was read for a client must stay in memory until that client has got its messages.
+void QueueHost::keep_front_if_in_use(queue::PageSizes* sizes) const {
   constexpr MonotonicMs kInUseMs = 1000;
   const bool in_use =
       is_awaited() ||
-      (dispatcher_->has_consumers() && sizes.pressure != queue::Pressure::kStarving) ||
+      (dispatcher_->has_consumers() && sizes->pressure != queue::Pressure::kStarving) ||
       loop_.now() - statistics_.delivered_at() < kInUseMs;
-  if (in_use) sizes.keep_bytes = std::max<std::uint64_t>(sizes.keep_bytes, 1);
+  if (in_use) sizes->keep_bytes = std::max<std::uint64_t>(sizes->keep_bytes, 1);
+}
+
+std::uint64_t QueueHost::page_out(std::uint64_t bytes, queue::PageSizes sizes) {
+  loop_.assert_home();
+  keep_front_if_in_use(&sizes);
   EffectsLease effects(loop_);
   const std::uint64_t taken = core_.storage().page_out(bytes, sizes, effects.get());
+  execute(*effects);
+  // Returned messages cannot join a page while later ones are unacked.
+  return taken < bytes && !stream_ && core_.storage().has_stuck_returns()
+             ? taken + offload(bytes - taken, sizes)
+             : taken;
+}
+
+std::uint64_t QueueHost::offload(std::uint64_t bytes, queue::PageSizes sizes) {
+  loop_.assert_home();
+  keep_front_if_in_use(&sizes);
+  EffectsLease effects(loop_);
+  const std::uint64_t taken = core_.storage().offload(bytes, sizes, effects.get());
   execute(*effects);
   return taken;
 }

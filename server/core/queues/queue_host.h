@@ -124,7 +124,6 @@ class QueueHost final : public queue::store::StoredQueue {
   }
   void set_tracing(bool on) { dispatcher_->set_tracing(on); }
   void on_lease_changed() { dispatcher_->on_lease_changed(); }
-  void feed_starved() { dispatcher_->review_memory_pauses(); }
   bool pump(std::size_t budget) {
     // A get goes first. It may be waiting for time to scan the queue.
     if (!gets_.empty()) gets_.serve();
@@ -200,6 +199,8 @@ class QueueHost final : public queue::store::StoredQueue {
   bool has_only_congested_readers() const;
   // Moves about `bytes` of ready messages to the disk, and returns how many bytes it moved.
   std::uint64_t page_out(std::uint64_t bytes, queue::PageSizes sizes);
+  // The same for unacked messages and dead letters.
+  std::uint64_t offload(std::uint64_t bytes, queue::PageSizes sizes);
   // For a clean shutdown, after the last delivery. Messages that were never delivered will not be
   // flagged as redelivered after the restart. A stream also saves its consumers' offsets.
   void unmark_rest();
@@ -237,6 +238,8 @@ class QueueHost final : public queue::store::StoredQueue {
   bool enqueue(const queue::Message& message, Command command);
   bool publish_delayed(const queue::Message& message);
   void schedule_timer();
+  // A page that was read for a client must stay in memory until that client has got its messages.
+  void keep_front_if_in_use(queue::PageSizes* sizes) const;
 
   Loop& loop_;
   const QueueIdentity identity_;

@@ -142,8 +142,14 @@ std::size_t Channel::unacked_gets() {
 bool Channel::settle(SettleKind kind, std::uint64_t tag, bool multiple) {
   session_.loop().assert_home();
   std::vector<UnackedDeliveries::Entry>& entries = settle_scratch_;
-  entries.clear();
   UnackedDeliveries& unacked = consumers_.unacked();
+  if (multiple && unacked.size() > UnackedDeliveries::kStep) [[unlikely]] {
+    // Each step may cause new deliveries, which the tag 0 must not cover.
+    if (tag == 0) tag = unacked.newest_tag();
+    for (std::uint64_t step = 0; (step = unacked.step_toward(tag)) != tag;)
+      settle(kind, step, true);
+  }
+  entries.clear();
   const bool known = multiple ? unacked.take_up_to(tag, &entries) : unacked.take(tag, &entries);
   // A client of basic.get waits for each message, whatever its prefetch limit is.
   const bool is_pushed = !entries.empty() && entries.back().consumer != 0 && global_prefetch_ == 0;
@@ -179,10 +185,12 @@ void Channel::note_settled(const std::vector<UnackedDeliveries::Entry>& entries)
 
 void Channel::recover() {
   session_.loop().assert_home();
-  std::vector<UnackedDeliveries::Entry> entries;
-  consumers_.unacked().take_all(&entries);
-  note_settled(entries);
-  consumers_.settle(SettleKind::kRecover, entries);
+  UnackedDeliveries& unacked = consumers_.unacked();
+  for (std::vector<UnackedDeliveries::Entry> entries; !unacked.empty(); entries.clear()) {
+    unacked.take_up_to(unacked.step_toward(0), &entries);
+    note_settled(entries);
+    consumers_.settle(SettleKind::kRecover, entries);
+  }
   update_global_pause();
 }
 

@@ -100,9 +100,8 @@ void SessionOutput::number(const OutgoingDelivery& delivery) {
   if (delivery.settled || delivery.tag == 0) return;
   if (!runs_.empty() && delivery.tag - runs_.back().tag == id - runs_.back().id) return;
   runs_.push_back({id, delivery.tag});
-  const auto* oldest = session_.consumers().unacked().find_oldest([](const auto&) { return true; });
-  if (oldest == nullptr || !session_.overdue().empty() || !session_.consumers().deferred().empty())
-    return;
+  const auto oldest = session_.consumers().unacked().find_oldest([](const auto&) { return true; });
+  if (!oldest || !session_.overdue().empty() || !session_.consumers().deferred().empty()) return;
   const auto later = std::ranges::upper_bound(runs_, oldest->tag, {}, &Run::tag);
   if (later != runs_.begin()) runs_.erase(runs_.begin(), std::prev(later));
 }

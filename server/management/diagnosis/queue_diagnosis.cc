@@ -100,7 +100,8 @@ bool QueueDiagnosis::is(std::string_view what) const {
   if (what == "undeliverable")
     return (depth_.dead > 0 && !depth_.is_forwarding) || depth_.awaits_disk;
   if (what == "paused") return settings_.paused;
-  if (what == "stuck") return depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs;
+  if (what == "stuck")
+    return queue_.state.holder || (depth_.unacked > 0 && acks_ == 0 && unserved_ms_ >= kMinuteMs);
   if (what == "redelivers")
     return trend_.last_minute(Count::kRedeliver) >=
            kManyRedeliveries + 2 * (acks_ + trend_.last_minute(Count::kDeliverNoAck) +
@@ -302,6 +303,11 @@ std::string QueueDiagnosis::main_reason(const std::vector<ConsumerRow>& consumer
     const config::PolicyDefinition* policy = queue_.listed.policy.pausing_policy();
     if (policy == nullptr) return format_text("why.paused", values);
     return format_text("why.paused_by_policy", {{"n", depth_.ready}, {"name", policy->name}});
+  }
+  if (const auto& holder = queue_.state.holder) {
+    return format_text(
+        holder->is_unsent ? "why.holds_output" : "why.holds_unacked",
+        {{"name", holder->tag}, {"n", holder->unacked}, {"size", bytes_text(holder->bytes)}});
   }
   if (depth_.awaits_disk) return format_text("why.awaits_disk");
   if (what == "undeliverable" && depth_.has_cycle) return format_text("why.cycle", values);

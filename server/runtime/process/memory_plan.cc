@@ -46,14 +46,14 @@ MemoryPlan plan_memory(const config::Limits& limits, std::uint64_t available) {
     plan.paging_budget = std::min(*limits.paging_budget_bytes, plan.watermark / kPagingPartMost);
   } else {
     plan.unconsumed_backlog = kUnconsumedBacklog;
+    plan.unacked_grace = plan.watermark / kPagingPart;
   }
   plan.paging_budget = std::max(plan.paging_budget, kPagingLeast);
   plan.delivery_budget =
       std::max({plan.paging_budget * 3 / 2, plan.watermark / kPagingPartMost, kDeliveryLeast});
-  plan.read_reserve = std::max(plan.watermark / kReadPart, kOutputLeast);
-  plan.read_budget = plan.delivery_budget + plan.read_reserve;
-  plan.moves = std::min(plan.read_reserve / 2, plan.moves);
-  plan.urgent_moves = std::min(plan.read_reserve, plan.urgent_moves);
+  plan.step = std::max(plan.watermark / kReadPart, kOutputLeast);
+  plan.moves = std::min(plan.step / 2, plan.moves);
+  plan.urgent_moves = std::min(plan.step, plan.urgent_moves);
   const queue::PageSizes most;
   plan.pages.page_bytes =
       std::clamp<std::uint64_t>(plan.paging_budget / kPagesInBudget, 64 * 1024, most.page_bytes);

@@ -7,10 +7,6 @@
 
 namespace leveret::server {
 
-// Bytes that a consumer, or a channel by basic.get, may have unacknowledged however short memory
-// is.
-inline constexpr std::uint64_t kUnackedAlways = std::uint64_t{256} * 1024;
-
 // How the memory that this process may use is shared out: the one place that decides it, so that
 // what holds messages together stays below the watermark at which publishers are blocked, and that
 // below the limit at which the kernel kills. All in bytes. The defaults are those of a large
@@ -22,12 +18,12 @@ struct MemoryPlan {
   std::uint64_t paging_budget = 128u << 20;
   // A queue without consumers moves its messages to the disk from here on, even within the budget.
   std::uint64_t unconsumed_backlog = ~std::uint64_t{0};
-  // With more, although queues have moved what they could, who has much unacknowledged gets no
-  // more until it acknowledges. All open transactions together may not collect more.
-  std::uint64_t delivery_budget = ~std::uint64_t{0};
-  // With more, pages are read only from the reserve, which keeps other consumers going.
-  std::uint64_t read_budget = ~std::uint64_t{0};
-  std::uint64_t read_reserve = 0;
+  // Up to here, new unacked messages get a second for their acks before they are written to pages.
+  std::uint64_t unacked_grace = 0;
+  // For what paging cannot free, such as open transactions. The MemoryMeter's ceilings lie some
+  // steps above it.
+  std::uint64_t delivery_budget = std::uint64_t{1} << 60;
+  std::uint64_t step = 0;
   // Dead letters, due delayed messages and kept discards that are not durable yet. The second
   // limit is for those that a client has caused.
   std::uint64_t moves = 16U << 20;

@@ -1,6 +1,5 @@
 """A small container: what queues hold goes to the disk, what clients hold is bounded, nobody is blocked for good."""
 import pytest
-from amqp_wire import NoReply
 from limit_tools import keep, limited, peak_mib, publish_many, resident_mib
 
 pytestmark = pytest.mark.memory
@@ -34,31 +33,19 @@ def test_a_fan_out_to_idle_queues_takes_no_memory_for_ever(small, connect):
     assert [channel.ready(queue) for queue in (queues[0], queues[-1])] == [20000, 20000]
 
 
-def receive(channel, settle):
-    """All deliveries until there is none for that long."""
-    count = 0
-    try:
-        while True:
-            channel.delivery(timeout=settle)
-            count += 1
-    except NoReply:
-        return count
-
-
-def test_a_consumer_without_prefetch_that_does_not_acknowledge_is_fed_within_bounds(small, connect):
+def test_a_consumer_without_prefetch_gets_a_whole_backlog_within_bounds(small, connect):
     channel = connect(small.address).channel()
     queue = keep(channel, "large")
     publish_many(channel, "", queue, b"x" * 100000, 2000)
     greedy = connect(small.address).channel()
     greedy.consume(queue)
-    got = len(greedy.deliveries(101)) + receive(greedy, settle=2)
-    assert got < 2000
+    for _ in range(2000):
+        greedy.delivery(timeout=60)
     assert peak_mib(small) < WATERMARK_MIB + SLACK_MIB
-    small.wait_log("a prefetch count avoids this")
-    # Others are served, and so is this one once it acknowledges.
-    assert connect(small.address).channel().get(queue)
-    greedy.ack(got, multiple=True)
-    greedy.deliveries(101)
+    greedy.ack(1999, multiple=True)
+    greedy.connection.close()
+    channel.await_ready(queue, 1)
+    assert channel.get(queue).redelivered
 
 
 def test_workers_that_publish_their_results_bring_a_backlog_down(small, connect):

@@ -39,6 +39,7 @@ enum class Do : std::uint8_t {
   kPageOut,
   kFinishWrites,
   kGrant,
+  kOffload,
 };
 
 // A command with three numbers that it makes of what it needs.
@@ -51,14 +52,14 @@ struct Command {
 
 std::ostream& operator<<(std::ostream& out, const Command& command) {
   static constexpr std::array kNames = {
-      "publish", "consume",    "cancel",    "pause",  "resume",   "pump",          "get",
-      "ack",     "requeue",    "undeliver", "reject", "purge",    "apply",         "touch",
-      "wait",    "wait-later", "moved",     "failed", "page-out", "finish-writes", "grant"};
+      "publish", "consume",   "cancel",   "pause",         "resume", "pump",   "get",  "ack",
+      "requeue", "undeliver", "reject",   "purge",         "apply",  "touch",  "wait", "wait-later",
+      "moved",   "failed",    "page-out", "finish-writes", "grant",  "offload"};
   return out << kNames[static_cast<std::size_t>(command.what)] << '(' << command.a << ' '
              << command.b << ' ' << command.c << ')';
 }
 
-rc::Gen<Command> random_command(bool paging) {
+rc::Gen<Command> random_command(bool paging, bool offloads) {
   const auto what = rc::gen::weightedElement<Do>({{12, Do::kPublish},
                                                   {3, Do::kAddConsumer},
                                                   {1, Do::kRemoveConsumer},
@@ -79,7 +80,8 @@ rc::Gen<Command> random_command(bool paging) {
                                                   {2, Do::kMoved},
                                                   {2, Do::kFailed},
                                                   {paging ? 4u : 0u, Do::kPageOut},
-                                                  {paging ? 3u : 0u, Do::kFinishWrites}});
+                                                  {paging ? 3u : 0u, Do::kFinishWrites},
+                                                  {offloads ? 8U : 0U, Do::kOffload}});
   const auto number = rc::gen::inRange(0u, 256u);
   return rc::gen::construct<Command>(what, number, number, number);
 }
@@ -165,6 +167,7 @@ struct Paging {
   bool own_expirations = true;
   // Dead letters may be kept, and are tried again before the disk has answered.
   bool kept_letters = true;
+  bool offloads = false;
 };
 
 // The queue and its model side by side.
@@ -233,6 +236,9 @@ class Pair {
       case Do::kPageOut:
         queue_.storage().page_out(std::uint64_t{command.a} * 20, &effects_);
         break;
+      case Do::kOffload:
+        offload(command);
+        break;
       case Do::kFinishWrites:
         disk_.finish_writes(command.a % 8 == 0, &effects_);
         break;
@@ -266,6 +272,15 @@ class Pair {
     message.value = content.deduplication_value;
     const auto result = queue_.publish(make_message("m", content), now_, &effects_);
     RC_ASSERT(result == model_.publish(message, now_));
+  }
+
+  void offload(const Command& command) {
+    const PageSizes sizes{.page_bytes = 700, .keep_bytes = std::uint64_t{command.b % 2} * 500};
+    queue_.storage().offload(std::uint64_t{command.a} * 20, sizes, &effects_);
+    if (command.c % 4 == 0) return;
+    serve_disk();
+    disk_.finish_writes(command.c % 16 == 1, &effects_);
+    queue_.storage().offload(1, sizes, &effects_);
   }
 
   void add_consumer(const Command& command) {
@@ -374,7 +389,7 @@ class Pair {
 
   // Any number of unacked messages, starting anywhere and in either direction.
   void requeue(const Command& command) {
-    if (queue_.counts().paged > 0 && has_limits()) return;
+    if (queue_.counts().paged + queue_.storage().offloaded_count() > 0 && has_limits()) return;
     std::vector<std::uint64_t> seqs;
     const auto& unacked = model_.unacked();
     for (std::size_t i = 0; i < std::min<std::size_t>(command.b % 6, unacked.size()); ++i) {
@@ -501,8 +516,8 @@ QueueOptions random_options() {
 
 void run_commands(const QueueOptions& options, const Paging& paging) {
   const config::QueueSettings other = random_settings();
-  const auto commands =
-      *rc::gen::scale(3.0, rc::gen::container<std::vector<Command>>(random_command(paging.on)));
+  const auto commands = *rc::gen::scale(
+      3.0, rc::gen::container<std::vector<Command>>(random_command(paging.on, paging.offloads)));
   const std::int64_t before = Message::bytes_alive();
   {
     Pair pair(options, paging);
@@ -525,6 +540,16 @@ RC_GTEST_PROP(QueueModelProperty, PagesOnTheDiskChangeNothing, ()) {
   // Two or three messages each.
   options.page_sizes = {.page_bytes = 700, .keep_bytes = 500};
   run_commands(options, {.on = true});
+}
+
+RC_GTEST_PROP(QueueModelProperty, OffloadedMessagesChangeNothing, ()) {
+  QueueOptions options = random_options();
+  // Offloaded letters are tried again when their page has been read, which the model does not know.
+  options.settings.dead_letter_strategy.reset();
+  options.page_sizes = {.page_bytes = 700, .keep_bytes = 500};
+  const std::int64_t entries_before = EntryCount::total();
+  run_commands(options, {.on = true, .kept_letters = false, .offloads = true});
+  RC_ASSERT(EntryCount::total() == entries_before);
 }
 
 RC_GTEST_PROP(QueueModelProperty, PagesKeepTheOrderOfExpiry, ()) {

@@ -55,6 +55,7 @@ class SelectionRun {
       advance(a % 15);
     } else if (what < 75) {
       queue_.storage().page_out(a * 100, {600 + b % 3 * 600, b % 2 * 100}, &effects_);
+      if (a % 2 == 0) queue_.storage().offload(a * 100, {600, 0}, &effects_);
     } else if (what < 80) {
       disk_.finish_writes(a % 8 == 0, &effects_);
     } else if (what < 85) {
@@ -74,7 +75,7 @@ class SelectionRun {
     } else {
       come_to_rest();
     }
-    follow();
+    finish_settlements();
     // A drain never ends early. The server runs the timers that are due before it asks.
     if (queue_.next_deadline().value_or(kNever) <= now_) return;
     for (const auto& [id, worker] : consumers_) {
@@ -89,6 +90,7 @@ class SelectionRun {
     if (options_.settings.delivery_rate) change_limits(0, 0);
     follow();
     while (!consumers_.empty()) cancel(0);
+    finish_settlements();
     while (!unacked().empty()) settle(0, 0);
     add_consumer(kAnyColour, {.no_ack = true});
     advance(kRetryMax);
@@ -427,6 +429,13 @@ class SelectionRun {
       }
     }
     update_offers();
+  }
+
+  // The model has settled offloaded messages already, while the queue waits for their pages.
+  void finish_settlements() {
+    for (follow(); queue_.storage().has_pending_settlements() || queue_.held_deaths().waiting();
+         follow())
+      RC_ASSERT(disk_.finish_read(now_, &effects_));
   }
 
   void check_delivery(const Effect& effect) {

@@ -53,14 +53,14 @@ TEST(SharedBodies, TakeTheirMemoryOnceAndOnlyWhileTheyAreUsed) {
   std::vector<MessageRef> messages;
   for (int i = 0; i < 50; ++i) {
     messages.push_back(Message::restore(image, true, 0, -1, /*source=*/1));
-    messages.back()->charge_to(MemoryPool::kReserve);
+    messages.back()->charge_to(MemoryPool::kOverdraft);
     messages.push_back(rebuilt(*messages.back(), {.exchange = "dead"}));
   }
   EXPECT_EQ(static_cast<std::size_t>(Message::bytes_alive() - before) / kBodyBytes, 1U);
-  EXPECT_EQ(MemoryClaim::used(MemoryPool::kReserve) / kBodyBytes, 1U);
+  EXPECT_EQ(MemoryClaim::used(MemoryPool::kOverdraft) / kBodyBytes, 1U);
   messages.clear();
   EXPECT_EQ(Message::bytes_alive(), before);
-  EXPECT_EQ(MemoryClaim::used(MemoryPool::kReserve), 0U);
+  EXPECT_EQ(MemoryClaim::used(MemoryPool::kOverdraft), 0U);
 }
 
 TEST(SharedBodies, AreNotConfusedIfTwoSourcesHaveTheSameHash) {

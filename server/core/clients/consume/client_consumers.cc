@@ -41,7 +41,7 @@ void ClientConsumers::report(ChannelState* state) const {
   state->counts[Count::kUnacked] = unacked_.size();
   state->consumers = states();
   for (const Deferred& pending : deferred_) state->acks_uncommitted += pending.entries.size();
-  if (const Entry* oldest = unacked_.find_oldest([](const Entry&) { return true; })) {
+  if (const auto oldest = unacked_.find_oldest([](const Entry&) { return true; })) {
     state->oldest_unacked_ms =
         static_cast<std::uint32_t>(connection_.loop().now()) - oldest->delivered_at;
   }
@@ -259,24 +259,17 @@ std::shared_ptr<const StopTerms> ClientConsumers::stop_terms_for_get(
   return terms;
 }
 
-bool ClientConsumers::may_get(std::size_t held) {
-  if (!paging_of(connection_.loop()).holds_deliveries() || held * got_bytes_ < kUnackedAlways)
-    return true;
-  if (connection_.kind() != ConnectionKind::kRequest &&
-      !std::exchange(has_logged_refused_get_, true)) {
-    log_of(LogArea::kConnection)
-        .warn(
-            "connection {}, channel {}: memory is short, and {} messages of basic.get are "
-            "unacknowledged: it gets no more until it acknowledges",
-            connection_.name(), channel_.value, held);
-  }
-  return false;
-}
-
 void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
                           Callback<GetResult> then) {
   // An answer that waited for memory would keep the acknowledgements behind it from being read.
-  if (!terms.no_ack && !may_get(terms.held)) return then({});
+  const MemoryMeter& meter = paging_of(connection_.loop()).meter();
+  if (!terms.no_ack && meter.is_tight() &&
+      !meter.has_room(MemoryUse::kHolding, terms.held * queue::kUnackedEntryBytes)) {
+    return then({config::precondition_error(
+        fmt::format("memory is full, and this channel has {} unacked messages of basic.get; "
+                    "acknowledge them sooner",
+                    terms.held))});
+  }
   struct Answer : GetResult {
     std::uint64_t store_key = 0;
     std::int64_t ack_timeout_ms = 0;
@@ -319,7 +312,6 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
     if (!got.appended) got_transient_from_ = queue.id();
     counts_.add_delivery(terms.no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
     if (terms.no_ack) return then({std::nullopt, got, next_tag()});
-    got_bytes_ = queue::memory_of(*got.message);
     watch(0, queue.id(), {answer.ack_timeout_ms, "", queue.name()});
     const bool elsewhere = got.appended && queue.id().loop != loop.index();
     then({std::nullopt, got, keep({0, queue.id(), got.seq, 0, elsewhere ? answer.store_key : 0})});
@@ -375,7 +367,12 @@ void ClientConsumers::requeue(ConsumerKey key, Kind kind) {
     return false;
   });
   Entries entries;
-  for (const std::uint64_t tag : tags) unacked_.take(tag, &entries);
+  for (const std::uint64_t tag : tags) {
+    unacked_.take(tag, &entries);
+    if (entries.size() < UnackedDeliveries::kStep) continue;
+    settle(kind, entries);
+    entries.clear();
+  }
   settle(kind, entries);
 }
 
@@ -399,15 +396,16 @@ void ClientConsumers::return_all(Connection::LoopSet* loops, bool blameless) {
   rollback();
   self_.reset();
   undecided_commits_ = 0;
-  Entries entries;
-  unacked_.take_all(&entries);
-  for (const Entry& entry : entries) {
-    if (entry.queue.loop != connection_.loop().index()) loops->insert(entry.queue.loop);
-  }
   const Kind kind =
       blameless || connection_.is_interrupted() ? Kind::kInterrupted : Kind::kChannelClosed;
-  // Stopping a shovel is not a failed delivery.
-  settle(connection_.kind() == ConnectionKind::kShovel ? Kind::kNeverSent : kind, entries);
+  for (Entries entries; !unacked_.empty(); entries.clear()) {
+    unacked_.take_up_to(unacked_.step_toward(0), &entries);
+    for (const Entry& entry : entries) {
+      if (entry.queue.loop != connection_.loop().index()) loops->insert(entry.queue.loop);
+    }
+    // Stopping a shovel is not a failed delivery.
+    settle(connection_.kind() == ConnectionKind::kShovel ? Kind::kNeverSent : kind, entries);
+  }
 }
 
 // Timeouts.

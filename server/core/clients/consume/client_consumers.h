@@ -132,7 +132,7 @@ class ClientConsumers : public ListedChannel {
     std::uint32_t frame_max = UINT32_MAX;  // the bytes that the client can take as properties
     std::size_t held = 0;                  // unacknowledged messages of earlier gets
   };
-  // While memory is short, a client that holds much gets no message.
+  // While memory is full, its largest holders get an error.
   void get(const ReadableQueue& queue, const GetTerms& terms, Callback<GetResult> then);
 
   // Settlements. The protocol takes entries from unacked(), and passes them to settle() or defer().
@@ -188,7 +188,6 @@ class ClientConsumers : public ListedChannel {
               Callback<ErrorResult> then);
   void emit(LifecycleEvent::Kind kind, const ClientConsumer& consumer) const;
   void note_rejections(Kind kind, const Entries& entries) const;
-  bool may_get(std::size_t held);
   // Null: a planned stop must not delay this get.
   std::shared_ptr<const StopTerms> stop_terms_for_get(const ReadableQueue& queue) const;
   // A negative timeout stands for the broker's default. Returns the timeout that applies.
@@ -202,13 +201,11 @@ class ClientConsumers : public ListedChannel {
   const std::uint32_t generation_;
   ConsumerKey last_key_ = 0;
   std::optional<QueueId> got_transient_from_;  // of the last such basic.get
-  bool has_logged_refused_get_ = false;
   std::map<ConsumerKey, std::unique_ptr<ClientConsumer>> by_key_;
   // The keys point into the consumers. It may lack the first of by_key_, usually the only one.
   std::map<std::string_view, ClientConsumer*> by_tag_;
   Counts counts_;
   std::uint64_t last_tag_ = 0;
-  std::uint64_t got_bytes_ = 0;  // the memory of the last message of get()
   UnackedDeliveries unacked_;
   std::vector<Deferred> deferred_;
   // Running commits find the channel through this, until return_all(). Null before the first

@@ -1,28 +1,63 @@
 #include "server/core/clients/consume/unacked_deliveries.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace leveret::server {
 namespace {
 
 // Below this many marks a rebuild is not worth it.
 constexpr std::size_t kRebuildFrom = 1024;
+// So many sources are searched without an index.
+constexpr std::size_t kFewSources = 8;
 
 }  // namespace
 
-bool UnackedDeliveries::take(std::uint64_t tag, std::vector<Entry>* out) {
-  if (empty() || tag < entries_->front().tag) return false;
-  const std::uint64_t guess = tag - entries_->front().tag;
-  auto at = entries_->end();
-  if (guess < entries_->size() && (*entries_)[guess].tag == tag) {
-    at = entries_->begin() + static_cast<std::ptrdiff_t>(guess);
-  } else {
-    at = std::lower_bound(entries_->begin(), entries_->end(), tag,
-                          [](const Entry& entry, std::uint64_t t) { return entry.tag < t; });
+void UnackedDeliveries::choose_source(const Source& source) {
+  auto& [entries, sources, last_source, by_source] = *state_;
+  if (sources.size() <= kFewSources) {
+    last_source = static_cast<std::uint32_t>(std::ranges::find(sources, source) - sources.begin());
+    if (last_source == sources.size()) sources.push_back(source);
+    return;
   }
-  if (at == entries_->end() || at->tag != tag || at->settled) return false;
-  out->push_back(*at);
-  at->settled = true;
+  for (auto i = static_cast<std::uint32_t>(by_source.size()); i < sources.size(); ++i)
+    by_source.emplace(sources[i], i);
+  last_source = by_source.try_emplace(source, sources.size()).first->second;
+  if (last_source < sources.size()) return;
+  sources.push_back(source);
+  if (sources.size() > kRebuildFrom + 2 * entries.size()) forget_unused_sources();
+}
+
+void UnackedDeliveries::forget_unused_sources() {
+  const std::vector<Source> old = std::exchange(state_->sources, {});
+  const Source newest = old[state_->last_source];
+  state_->by_source = {};
+  for (Packed& packed : state_->entries) {
+    if (packed.is_settled()) continue;
+    choose_source(old[packed.source]);
+    packed.source = state_->last_source;
+  }
+  choose_source(newest);
+}
+
+UnackedDeliveries::Entries::iterator UnackedDeliveries::find(std::uint64_t tag) const {
+  Entries& entries = state_->entries;
+  const std::uint64_t guess = tag - entries.front().tag;
+  auto at = entries.begin();
+  if (guess != 0) {
+    at = guess < entries.size() && entries[guess].tag == tag
+             ? at + static_cast<std::ptrdiff_t>(guess)
+             : std::ranges::lower_bound(entries, tag, {}, &Packed::tag);
+  }
+  return at == entries.end() || at->tag != tag || at->is_settled() ? entries.end() : at;
+}
+
+bool UnackedDeliveries::take(std::uint64_t tag, std::vector<Entry>* out) {
+  if (empty()) return false;
+  const auto at = find(tag);
+  if (at == state_->entries.end()) return false;
+  out->push_back(unpack(*at));
+  at->source = Packed::kSettled;
   --alive_;
   drop_settled();
   return true;
@@ -33,17 +68,12 @@ bool UnackedDeliveries::take_up_to(std::uint64_t tag, std::vector<Entry>* out) {
     take_all(out);
     return true;
   }
-  if (empty() || tag < entries_->front().tag) return false;
-  const auto at =
-      std::lower_bound(entries_->begin(), entries_->end(), tag,
-                       [](const Entry& entry, std::uint64_t t) { return entry.tag < t; });
-  if (at == entries_->end() || at->tag != tag || at->settled) return false;
-  while (!entries_->empty() && entries_->front().tag <= tag) {
-    if (!entries_->front().settled) {
-      out->push_back(entries_->front());
-      --alive_;
-    }
-    entries_->pop_front();
+  if (empty() || find(tag) == state_->entries.end()) return false;
+  for (Entries& entries = state_->entries; !entries.empty() && entries.front().tag <= tag;
+       entries.pop_front()) {
+    if (entries.front().is_settled()) continue;
+    out->push_back(unpack(entries.front()));
+    --alive_;
   }
   drop_settled();
   return true;
@@ -52,47 +82,62 @@ bool UnackedDeliveries::take_up_to(std::uint64_t tag, std::vector<Entry>* out) {
 void UnackedDeliveries::take_range(std::uint64_t first, std::uint64_t last,
                                    std::vector<Entry>* out) {
   if (empty()) return;
-  auto at = entries_->begin();
-  if (at->tag < first) at = std::ranges::lower_bound(*entries_, first, {}, &Entry::tag);
-  for (; at != entries_->end() && at->tag <= last; ++at) {
-    if (at->settled) {
+  Entries& entries = state_->entries;
+  auto at = entries.begin();
+  if (at->tag < first) at = std::ranges::lower_bound(entries, first, {}, &Packed::tag);
+  for (; at != entries.end() && at->tag <= last; ++at) {
+    if (at->is_settled()) {
       ++skipped_;
       continue;
     }
-    out->push_back(*at);
-    at->settled = true;
+    out->push_back(unpack(*at));
+    at->source = Packed::kSettled;
     --alive_;
   }
-  if (skipped_ > entries_->size()) {
+  if (skipped_ > entries.size()) {
     skipped_ = 0;
-    std::erase_if(*entries_, [](const Entry& entry) { return entry.settled; });
+    std::erase_if(entries, [](const Packed& packed) { return packed.is_settled(); });
   }
   drop_settled();
 }
 
 void UnackedDeliveries::take_all(std::vector<Entry>* out) {
   if (empty()) return;
-  for (const Entry& entry : *entries_) {
-    if (!entry.settled) out->push_back(entry);
+  for (const Packed& packed : state_->entries) {
+    if (!packed.is_settled()) out->push_back(unpack(packed));
   }
-  entries_->clear();
+  state_->entries.clear();
   alive_ = 0;
+}
+
+std::uint64_t UnackedDeliveries::step_toward(std::uint64_t tag) const {
+  if (alive_ <= kStep || (tag != 0 && find(tag) == state_->entries.end())) return tag;
+  std::size_t left = kStep;
+  for (const Packed& packed : state_->entries) {
+    if (packed.tag == tag || (!packed.is_settled() && --left == 0)) return packed.tag;
+  }
+  return tag;
+}
+
+std::uint64_t UnackedDeliveries::newest_tag() const {
+  return std::find_if(state_->entries.rbegin(), state_->entries.rend(),
+                      [](const Packed& packed) { return !packed.is_settled(); })
+      ->tag;
 }
 
 void UnackedDeliveries::put_back(std::vector<Entry> entries) {
   if (entries.empty()) return;
   alive_ += entries.size();
-  std::erase_if(*entries_, [](const Entry& entry) { return entry.settled; });
-  entries_->insert(entries_->end(), entries.begin(), entries.end());
-  std::sort(entries_->begin(), entries_->end(),
-            [](const Entry& a, const Entry& b) { return a.tag < b.tag; });
+  std::erase_if(state_->entries, [](const Packed& packed) { return packed.is_settled(); });
+  for (const Entry& entry : entries) state_->entries.push_back(pack(entry));
+  std::ranges::sort(state_->entries, {}, &Packed::tag);
 }
 
 void UnackedDeliveries::drop_settled() {
-  while (!entries_->empty() && entries_->front().settled) entries_->pop_front();
-  if (entries_->size() > kRebuildFrom && entries_->size() > alive_ * 4) {
-    std::erase_if(*entries_, [](const Entry& entry) { return entry.settled; });
-  }
+  Entries& entries = state_->entries;
+  while (!entries.empty() && entries.front().is_settled()) entries.pop_front();
+  if (entries.size() > kRebuildFrom && entries.size() > alive_ * 4)
+    std::erase_if(entries, [](const Packed& packed) { return packed.is_settled(); });
 }
 
 }  // namespace leveret::server

@@ -112,8 +112,12 @@ void SocketWatchdog::check_memory() {
   const MemoryPlan& plan = connections.settings()->memory;
   if (plan.watermark <= plan.delivery_budget) return;
   const bool is_long_alarm = connections.memory_alarm_ms() >= kLongAlarmMs;
-  if (unread_ms >= kLongAlarmMs && OutputShare::total() > plan.unread_output &&
-      (is_long_alarm || paging_of(connection_.loop()).has_starving_client()))
+  // RabbitMQ closes such a client after the same time, even if nobody waits.
+  constexpr MonotonicMs kHungMs = 30'000;
+  const bool is_in_the_way =
+      is_long_alarm ? unread_ms >= kLongAlarmMs
+                    : unread_ms >= kHungMs && paging_of(connection_.loop()).meter().has_waiters();
+  if (is_in_the_way && OutputShare::total() > plan.unread_output)
     return close_for_unread_output(unread_ms);
   if (!is_long_alarm) return;
   if (connection_.transaction_memory().bytes() > 0 && !connection_.is_paused() &&

@@ -18,7 +18,7 @@ enum PauseReason : std::uint8_t {
   kPausedByOutput = 1,    // Its socket has unsent bytes.
   kPausedByPrefetch = 2,  // Its channel is at the global prefetch limit, or its window is shut.
   kPausedByWindow = 4,    // Too many bytes are in flight to its loop.
-  kPausedByMemory = 8,    // Memory is low, and the consumer has many unacked bytes.
+  kPausedByMemory = 8,    // Memory is full, and it or its queue is a largest holder.
   kPausedByStop = 16,     // Its connection is about to be closed in a planned stop.
 };
 
@@ -38,8 +38,6 @@ struct Consumer {
   std::string arguments = {};  // The encoded field table of basic.consume.
   // ClientContext sets this. The broker's own consumers have none, and are not traced.
   std::shared_ptr<const TracedClient> client = {};
-  // The consumer keeps its unacknowledged messages small, and is not paused when memory is short.
-  bool limits_own_memory = false;
   bool is_link = false;         // see ClientContext::is_link()
   bool takes_trailers = false;  // see link_trailer.h
   // How many consumers of its connection wait for the socket. Null for the broker's own.

@@ -60,7 +60,18 @@ void ConsumerLink::set_paused(unsigned reasons) {
                    delivery.appended ? host_.store_key() : 0};
   link.bytes_in_flight += mail.message->footprint();
   loop_.send(link.to.loop, std::move(mail));
-  if (link.bytes_in_flight >= kWindowBytes) pause(link.id, kPausedByWindow);
+  if (link.bytes_in_flight >= kWindowBytes)
+    pause_for_socket(link, kPausedByWindow, link.bytes_in_flight);
+}
+
+void ConsumerDispatcher::pause_for_socket(ConsumerLink& link, PauseReason reason,
+                                          std::uint64_t unsent_bytes) {
+  unsent_bytes_ += unsent_bytes - std::exchange(link.unsent_bytes, unsent_bytes);
+  pause(link.id, reason);
+}
+
+void ConsumerDispatcher::forget_link(ConsumerId id) {
+  if (const auto link = links_.extract(id)) unsent_bytes_ -= link.mapped()->unsent_bytes;
 }
 
 // Takes the place of a consumer's receiver, so that send() needs no test for tracing.
@@ -152,7 +163,7 @@ void ConsumerDispatcher::cancel(ConsumerId id) {
   if (link == nullptr) return;
   EffectsLease effects(loop_);
   remove_consumer(*link, effects.get());
-  links_.erase(id);
+  forget_link(id);
   host_.execute(*effects);
   queues_of(loop_).mark_dirty(host_);
 }
@@ -193,7 +204,7 @@ void ConsumerDispatcher::announce_cancel_to_all() {
 void ConsumerDispatcher::drop(ConsumerId id) {
   loop_.assert_home();
   if (const ConsumerLink* link = find_link(id)) announce_cancel(*link);
-  links_.erase(id);
+  forget_link(id);
 }
 
 void ConsumerDispatcher::pause(ConsumerId id, PauseReason reason) {
@@ -209,7 +220,10 @@ void ConsumerDispatcher::resume(ConsumerId id, PauseReason reason) {
   ConsumerLink* link = find_link(id);
   if (link == nullptr || (link->paused & reason) == 0) return;
   link->set_paused(link->paused & ~unsigned{reason});
-  if (link->awaits_answer) queues_of(loop_).mark_dirty(host_);
+  if (reason == kPausedByOutput || reason == kPausedByWindow)
+    unsent_bytes_ -= std::exchange(link->unsent_bytes, 0);
+  if (link->awaits_answer || (link->paused & kPausedByMemory) != 0)
+    queues_of(loop_).mark_dirty(host_);
   if (link->paused == 0) on_resumed(id, reason);
 }
 
@@ -298,7 +312,8 @@ void ConsumerDispatcher::send(queue::Effect& delivery) {
                             delivery.redelivered);
   name_responder(host_.identity().name, &delivery.message);
   if (link.local != nullptr) {
-    if (link.local->deliver(delivery) == Receiver::Taken::kLast) pause(link.id, kPausedByOutput);
+    if (link.local->deliver(delivery) == Receiver::Taken::kLast)
+      pause_for_socket(link, kPausedByOutput, delivery.message->footprint());
     return;
   }
   send_by_mail(link, delivery, std::move(delivery.message));

@@ -36,7 +36,7 @@ struct ConsumerLink : Consumer {
   Receiver* local = nullptr;          // Null for a consumer on another loop.
   std::uint8_t paused = 0;            // PauseReason bits.
   std::uint64_t bytes_in_flight = 0;  // Sent to another loop, and not yet in the socket's buffer.
-  bool memory_pause_logged = false;
+  std::uint64_t unsent_bytes = 0;     // While it waits for its socket: what that has not taken.
   // While the vhost has tracing, `local` points to this, on whichever loop the consumer is.
   std::unique_ptr<Receiver> tracer = {};
   CreditGrant grant = {};  // The last one.
@@ -97,9 +97,6 @@ class ConsumerDispatcher {
   virtual void set_global_prefetch(ConsumerId id, std::uint16_t count) = 0;
   // Must be called when HomeQueues::lease_expired() has changed, even in the middle of a command.
   virtual void on_lease_changed() = 0;
-  // Resumes the consumers with kPausedByMemory: all of them if memory is no longer low, otherwise
-  // those that have acknowledged enough.
-  virtual void review_memory_pauses() = 0;
 
  protected:
   // Most queues have one consumer, for which a hash table would take 512 bytes.
@@ -131,6 +128,7 @@ class ConsumerDispatcher {
   Loop& loop_;
   QueueHost& host_;
   RuleMisses rule_misses_;
+  std::uint64_t unsent_bytes_ = 0;  // The sum over all links.
 
  private:
   class Tracer;
@@ -159,6 +157,8 @@ class ConsumerDispatcher {
 
   void set_tracing(ConsumerLink& link, bool on);
   void send_by_mail(ConsumerLink& link, const queue::Effect& delivery, queue::MessageRef&& message);
+  void pause_for_socket(ConsumerLink& link, PauseReason reason, std::uint64_t unsent_bytes);
+  void forget_link(ConsumerId id);
   void send_due_answers();
   void log_rule_warnings(const Consumer& consumer);
   void report_rule_misses(QueueState* state);

@@ -1,5 +1,6 @@
 #include "server/core/queues/delivery/queue_dispatcher.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,7 +41,7 @@ std::optional<protocol::AmqpError> read_selector(const QueueIdentity& queue,
 }  // namespace
 
 QueueDispatcher::QueueDispatcher(Loop& loop, QueueHost& host)
-    : ConsumerDispatcher(loop, host), core_(host.core()) {}
+    : ConsumerDispatcher(loop, host), core_(host.core()), meter_(paging_of(loop).meter()) {}
 
 std::optional<protocol::AmqpError> QueueDispatcher::check_consumer(
     const Consumer& consumer, std::uint16_t /*global_prefetch*/) const {
@@ -67,7 +68,6 @@ ConsumerId QueueDispatcher::add_consumer(const Consumer& consumer,
 }
 
 void QueueDispatcher::remove_consumer(const ConsumerLink& link, queue::Effects* effects) {
-  if ((link.paused & kPausedByMemory) != 0) --paused_by_memory_;
   if (core_.settings().single_active_consumer && !link.terms.no_ack && link.bytes_in_flight > 0)
     begin_handover(link.to.loop);
   const bool was_active = is_single_active(link.id).value_or(false);
@@ -85,6 +85,8 @@ std::optional<bool> QueueDispatcher::is_single_active(ConsumerId id) const {
 
 bool QueueDispatcher::pump(std::size_t budget) {
   loop_.assert_home();
+  if (has_waiting_holders_) [[unlikely]]
+    review_holders();
   const bool has_more = host_.pump_core(budget);
   answer_grants();
   return has_more;
@@ -101,9 +103,10 @@ void QueueDispatcher::deliver(queue::Effect& delivery) {
   }
   if (link_of(delivery).is_link) [[unlikely]]
     add_link_headers(link_of(delivery), &delivery.message);
-  if (paging_of(loop_).holds_deliveries() && !delivery.withheld) [[unlikely]]
-    pause_for_memory(link_of(delivery));
   send(delivery);
+  if (meter_.is_tight() && !meter_.has_room(MemoryUse::kHolding, held_by(link_of(delivery))))
+      [[unlikely]]
+    review_holders();
 }
 
 void QueueDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs,
@@ -113,8 +116,7 @@ void QueueDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs,
   if (kind == SettleKind::kAck) host_.statistics().count(Count::kAck, seqs.size());
   core_.settle(kind, seqs, loop_.now(), effects.get(), amendment);
   host_.execute(*effects);
-  review_memory_pauses();
-  if (core_.counts().ready == 0) return;
+  if (!core_.has_ready() && !has_waiting_holders_) return;
   // As in RabbitMQ, returned credit is used before the client's next method is handled. A cancel
   // that follows an ack therefore does not prevent the next delivery.
   if (rule_of(kind).is_answer && rule_of(kind).removes()) host_.pump_core(seqs.size());
@@ -123,7 +125,7 @@ void QueueDispatcher::settle(SettleKind kind, std::span<const MessageSeq> seqs,
 
 void QueueDispatcher::on_resumed(ConsumerId id, PauseReason reason) {
   core_.resume_consumer(id);
-  if (core_.counts().ready == 0) return;
+  if (!core_.has_ready()) return;
   // Credit under a global prefetch limit goes to the consumer that is resumed first, not to the one
   // whose queue is pumped first.
   if (reason == kPausedByPrefetch) host_.pump_core(1);
@@ -168,6 +170,12 @@ void QueueDispatcher::report_details(QueueState* state) {
     state->head_age_ms = loop_.now() - first->published_at;
   }
   if (!has_consumers()) return;
+  for (const auto& [id, link] : links()) {
+    if ((link->paused & kPausedByMemory) == 0) continue;
+    if (state->holder && held_by(*link) <= state->holder->bytes) continue;
+    state->holder = {link->tag, core_.consumers().find(id)->unacked, held_by(*link),
+                     held_by(*link) == unsent_bytes_};
+  }
   const ConsumerLink& oldest = *find_link(core_.consumers().all().front()->id);
   if (oldest.terms.exclusive) state->exclusive_tag = oldest.tag;
   if (core_.settings().single_active_consumer) state->active_tag = oldest.tag;
@@ -178,30 +186,37 @@ void QueueDispatcher::report_details(QueueState* state) {
   }
 }
 
-void QueueDispatcher::pause_for_memory(ConsumerLink& link) {
-  if (link.terms.no_ack || link.limits_own_memory || (link.paused & kPausedByMemory) != 0) return;
-  const std::uint64_t unacked = core_.unacked_bytes(link.id);
-  if (unacked < kUnackedAlways) return;
-  pause(link.id, kPausedByMemory);
-  ++paused_by_memory_;
-  if (std::exchange(link.memory_pause_logged, true)) return;
-  log_of(LogArea::kQueue)
-      .warn(
-          "memory is short, and consumer '{}' of queue '{}' in vhost '{}' has {} MiB "
-          "unacknowledged: it gets no more until it acknowledges; a prefetch count avoids this",
-          link.tag, host_.identity().name, host_.identity().vhost, unacked >> 20);
+std::uint64_t QueueDispatcher::held_by(const ConsumerLink& link) const {
+  const queue::QueueConsumer* consumer = core_.consumers().find(link.id);
+  return std::max(unsent_bytes_,
+                  consumer == nullptr ? 0 : consumer->unacked * queue::kUnackedEntryBytes);
 }
 
-void QueueDispatcher::end_memory_pauses() {
-  loop_.assert_home();
-  const bool memory_is_low = paging_of(loop_).holds_deliveries();
-  std::vector<ConsumerId> resumed;
+void QueueDispatcher::review_holders() {
+  has_waiting_holders_ = false;
+  std::uint64_t least = UINT64_MAX;
   for (const auto& [id, link] : links()) {
-    if ((link->paused & kPausedByMemory) == 0) continue;
-    if (!memory_is_low || core_.unacked_bytes(id) < kUnackedAlways) resumed.push_back(id);
+    const std::uint64_t held = held_by(*link);
+    if (meter_.has_room(MemoryUse::kHolding, held)) {
+      resume(id, kPausedByMemory);
+      continue;
+    }
+    pause(id, kPausedByMemory);
+    has_waiting_holders_ = true;
+    // The others wait for their own sockets, whose progress leads here again.
+    if (link->unsent_bytes == 0) least = std::min(least, held);
+    if (std::exchange(warned_of_holder_, true)) continue;
+    const QueueIdentity& queue = host_.identity();
+    log_of(LogArea::kQueue)
+        .warn("memory is full, and queue '{}' in vhost '{}' holds {} MiB of it: {}", queue.name,
+              queue.vhost, held >> 20,
+              held == unsent_bytes_
+                  ? "its consumers get no more until they read their messages"
+                  : fmt::format("consumer '{}' gets no more until it acknowledges some of its {} "
+                                "messages; set a prefetch limit",
+                                link->tag, held / queue::kUnackedEntryBytes));
   }
-  paused_by_memory_ -= resumed.size();
-  for (const ConsumerId id : resumed) resume(id, kPausedByMemory);
+  if (least != UINT64_MAX) paging_of(loop_).wait_as_holder(host_.id(), least);
 }
 
 void QueueDispatcher::begin_handover(std::uint16_t consumer_loop) {

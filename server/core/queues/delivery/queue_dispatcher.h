@@ -7,6 +7,7 @@
 
 #include "queue/message_queue.h"
 #include "server/core/queues/delivery/consumer_dispatcher.h"
+#include "server/core/queues/memory/memory_meter.h"
 
 namespace leveret::server {
 
@@ -31,10 +32,6 @@ class QueueDispatcher final : public ConsumerDispatcher {
               const queue::Amendment* amendment) override;
   void set_global_prefetch(ConsumerId id, std::uint16_t count) override;
   void on_lease_changed() override { update_hold(); }
-  void review_memory_pauses() override {
-    if (paused_by_memory_ > 0) [[unlikely]]
-      end_memory_pauses();
-  }
 
  private:
   std::optional<protocol::AmqpError> check_consumer(const Consumer& consumer,
@@ -51,9 +48,11 @@ class QueueDispatcher final : public ConsumerDispatcher {
   // Logs each reason for which groups do not keep their order, once for the queue.
   void warn_about_groups(const queue::SelectionCounts& counts);
 
-  // Pauses the consumer if it has many unacked bytes. Called while memory is low.
-  void pause_for_memory(ConsumerLink& link);
-  void end_memory_pauses();
+  // The memory that a consumer is charged with: the entries of its unacked messages, or the unsent
+  // output of all consumers of this queue if that is more. Each may have only one large message.
+  std::uint64_t held_by(const ConsumerLink& link) const;
+  // Pauses the consumers that the MemoryMeter gives no more, and resumes the others.
+  void review_holders();
 
   // The single active consumer was cancelled with deliveries in flight to `consumer_loop`. To keep
   // the order, its successor gets nothing until that loop has given them back.
@@ -63,8 +62,10 @@ class QueueDispatcher final : public ConsumerDispatcher {
   void update_hold();
 
   queue::MessageQueue& core_;
-  std::size_t paused_by_memory_ = 0;  // The number of consumers with kPausedByMemory.
-  std::uint64_t last_handover_ = 0;   // Handovers are numbered, so that late answers are ignored.
+  const MemoryMeter& meter_;
+  bool has_waiting_holders_ = false;  // Some consumers may have kPausedByMemory.
+  bool warned_of_holder_ = false;
+  std::uint64_t last_handover_ = 0;  // Handovers are numbered, so that late answers are ignored.
   bool in_handover_ = false;
   bool warned_of_auto_ack_ = false;
   bool warned_of_missing_key_ = false;

@@ -29,8 +29,6 @@ class StreamDispatcher final : public ConsumerDispatcher {
   void set_global_prefetch(ConsumerId /*id*/, std::uint16_t /*count*/) override {}
   // The log goes on taking messages without a lease, and pump() checks the lease for the consumers.
   void on_lease_changed() override {}
-  // A stream keeps no unacked messages in memory, so it pauses nobody for that.
-  void review_memory_pauses() override {}
 
  private:
   std::optional<protocol::AmqpError> check_consumer(const Consumer& consumer,

@@ -42,7 +42,7 @@ class BalanceCheck : public std::enable_shared_from_this<BalanceCheck> {
       pages_.pop_back();
       QueueHost* host = queues_of(home_).find(current_);
       const queue::Page* page = host == nullptr ? nullptr : host->core().pages().find_page(number);
-      if (page == nullptr || page->resident || !page->stored) continue;
+      if (page == nullptr || !page->has_unread() || !page->stored) continue;
       store_of(home_).read_page(host->store_key(), page->location,
                                 [self = shared_from_this(), number](const auto& read) {
                                   if (QueueHost* same = queues_of(self->home_).find(self->current_))

@@ -65,8 +65,10 @@ void browse_batch(Loop& home, const QueueId& queue, queue::Cursor cursor, std::s
   queue::Look seen = host->core().view().look(&cursor, most);
   const bool is_end = seen.page == nullptr && seen.entries.empty();
   const auto answer = [then, cursor, is_end](std::vector<queue::Entry> entries) {
+    queue::Cursor next = cursor;
+    if (!entries.empty()) next.after = std::max(next.after, entries.back().seq);
     std::erase_if(entries, [&](const queue::Entry& entry) { return entry.seq > *cursor.last; });
-    then(BrowsedBatch{std::move(entries), cursor, is_end});
+    then(BrowsedBatch{std::move(entries), next, is_end});
   };
   if (seen.page == nullptr) return answer(std::move(seen.entries));
   const auto read = [&home, queue, then, answer, cursor, page = seen.page->number,
@@ -94,12 +96,11 @@ void QueueBrowser::claim_memory() {
     with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
       const std::uint64_t size = host.counts().ready_bytes / (host.counts().ready + 1);
       Paging& paging = paging_of(home_);
-      paging.measure();
+      paging.meter().measure();
       if (size < kLargeBytes || home_.now() >= end) {
         claim_.emplace();
-      } else if (auto claim =
-                     paging.claim_read(std::min(kCopies * size, 2 * paging.plan().read_reserve),
-                                       /*is_awaited=*/true, Paging::Reserves::kNone)) {
+      } else if (auto claim = paging.meter().claim(
+                     MemoryUse::kCongestedRead, std::min(kCopies * size, 2 * paging.plan().step))) {
         claim_ = std::move(claim);
       }
       done(true);
@@ -192,15 +193,34 @@ std::vector<queue::HeldEntry> QueueBrowser::next_held() {
     std::sort(held_left_->rbegin(), held_left_->rend());
   }
   std::vector<queue::HeldEntry> entries;
+  // Takes the next messages, as long as they are in memory or in the page that was read.
+  const auto take = [&](QueueHost& host, queue::PageNumber read, const auto& messages) {
+    const queue::QueueView view = host.core().view();
+    for (std::size_t i = 0; i < kBrowseBatch + messages.size() && !held_left_->empty(); ++i) {
+      const queue::Page* page = view.page_of_held(held_left_->back());
+      if (page != nullptr && page->number != read) break;
+      if (auto held = view.look_at_held(held_left_->back(), messages))
+        entries.push_back(std::move(*held));
+      held_left_->pop_back();
+    }
+  };
   while (entries.empty() && !held_left_->empty()) {
+    std::string read_error;
     with_queue(home_, queue_, [&](QueueHost& host, const auto& done) {
-      for (std::size_t i = 0; i < kBrowseBatch && !held_left_->empty(); ++i) {
-        if (auto held = host.core().view().look_at_held(held_left_->back()))
-          entries.push_back(std::move(*held));
-        held_left_->pop_back();
+      const queue::Page* page = host.core().view().page_of_held(held_left_->back());
+      if (page == nullptr) {
+        take(host, 0, std::vector<queue::LoadedMessage>());
+        return done(true);
       }
-      done(true);
+      store_of(home_).read_page(host.store_key(), page->location,
+                                [&, done, number = page->number](const auto& found) {
+                                  QueueHost* same = queues_of(home_).find(queue_);
+                                  if (found.error) read_error = found.error->what;
+                                  if (same && !found.error) take(*same, number, found.messages);
+                                  done(same != nullptr);
+                                });
     });
+    if (!read_error.empty()) throw std::runtime_error("cannot " + read_error);
   }
   return entries;
 }

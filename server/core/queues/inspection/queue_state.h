@@ -62,6 +62,14 @@ struct QueueState {
   bool keeps_purged = false;  // A purge moves the messages to the queue leveret.discarded.
   std::optional<std::string> exclusive_tag;
   std::optional<std::string> active_tag;  // of a single active consumer, which is the oldest
+  // Of the consumers that wait because they hold the most while memory is full, the largest.
+  struct Holder {
+    std::string tag;
+    std::uint64_t unacked = 0;
+    std::uint64_t bytes = 0;
+    bool is_unsent = false;  // The bytes are output that the queue's consumers have not read.
+  };
+  std::optional<Holder> holder;
   std::vector<std::pair<ConsumerId, std::uint32_t>> unacked_by_consumer;  // oldest first
   // What is left, for the consumers that grant credit.
   std::vector<std::pair<ConsumerId, std::uint32_t>> credit_by_consumer;

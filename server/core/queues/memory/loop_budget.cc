@@ -85,9 +85,10 @@ bool LoopBudget::may_read_ahead(std::uint64_t bytes) const {
   return paging_of(loop_).may_read_ahead(bytes);
 }
 
-bool LoopBudget::is_memory_short() const {
+bool LoopBudget::may_store_dead_letters_in_page() {
   loop_.assert_home();
-  return paging_of(loop_).holds_deliveries();
+  return journal_of(loop_).commit_point().store().journal().allow_format(
+      queue::store::kDeadPageFormat);
 }
 
 void LoopBudget::note_held(QueueHost& host) {
@@ -95,11 +96,15 @@ void LoopBudget::note_held(QueueHost& host) {
   constexpr std::uint64_t kCrowdedBytes = std::uint64_t{128} * 1024;
   const queue::HeldDeaths::Waiting& held = *host.core().held_deaths().waiting();
   if (held.room != queue::Room::kSoon) return;
-  if (listed_.insert(host.id()).second) waiting_.push_back(host.id());
-  if (held.last_seq != host.core().last_seq() && held.count > 1 && held.memory() > kCrowdedBytes)
-    crowded_.insert(host.id());
   if (held.settled > 0 && !fences_.contains(host.id()))
     fences_[host.id()] = queues_of(loop_).dead_letters().begin_hold();
+  // The read resumes such a queue.
+  if (held.awaits_page) return;
+  if (listed_.insert(host.id()).second) waiting_.push_back(host.id());
+  // A client that rejects many messages at once is no reason to hold publishers.
+  if (held.last_seq != host.core().last_seq() && held.settled == 0 && held.count > 1 &&
+      held.memory() > kCrowdedBytes)
+    crowded_.insert(host.id());
 }
 
 void LoopBudget::resume_listed() {

@@ -29,8 +29,8 @@ class LoopBudget final : public queue::Budget {
   queue::Room claim_discard(const queue::Message& message) override;
   bool may_store_return() override;
   bool may_store_return_in_page() override;
+  bool may_store_dead_letters_in_page() override;
   bool may_read_ahead(std::uint64_t bytes) const override;
-  bool is_memory_short() const override;
 
   // For a record that this loop is about to make. The claim ends when that is durable.
   bool claim(queue::store::DiskUse use, const queue::Message& message);

@@ -11,14 +11,18 @@
 
 namespace leveret::server {
 
+PageReads::~PageReads() {
+  if (waits_at_) waits_at_->cancel_waits(this);
+}
+
 void PageReads::request(QueueHost& host, queue::PageNumber page) {
   loop_.assert_home();
   const queue::Page* wanted = host.core().pages().find_page(page);
   if (wanted == nullptr || !wanted->stored) return;
   // A fast consumer must not take the memory that others have been waiting for.
   if (waiting_.empty()) {
-    paging_of(loop_).measure();
-    if (!is_too_early(host, *wanted) && try_start(host, *wanted, 0)) return;
+    paging_of(loop_).meter().measure();
+    if (!is_too_early(host, *wanted) && try_start(host, *wanted)) return;
   }
   enqueue(host.id(), page);
 }
@@ -26,7 +30,12 @@ void PageReads::request(QueueHost& host, queue::PageNumber page) {
 void PageReads::enqueue(const QueueId& queue, queue::PageNumber page) {
   loop_.assert_home();
   waiting_.push_back({queue, page, loop_.now()});
-  timer_.run_by(loop_.now() + 1);
+  retry_soon();
+}
+
+void PageReads::retry_soon() {
+  constexpr MonotonicMs kRequestsPerMs = 1000;
+  timer_.run_by(loop_.now() + 1 + std::ssize(waiting_) / kRequestsPerMs);
 }
 
 bool PageReads::is_too_early(const QueueHost& host, const queue::Page& page) const {
@@ -36,39 +45,36 @@ bool PageReads::is_too_early(const QueueHost& host, const queue::Page& page) con
                                     loop_.now() < background_at_ + kGapMaxMs);
 }
 
-bool PageReads::try_start(QueueHost& host, const queue::Page& page, MonotonicMs waited_ms) {
-  constexpr MonotonicMs kOtherReadsMs = 250;
-  constexpr MonotonicMs kStarvingMs = 2000;
-  // One client that does not read must not take the reserves with many queues. The reads that are
-  // under way may yet show that it is congested.
-  const bool is_flowing = host.is_awaited() && !host.has_only_congested_readers();
-  const bool is_certain = queue::MemoryClaim::used(queue::MemoryPool::kBudget) == 0 ||
-                          waited_ms >= kOtherReadsMs ||
-                          loop_.now() >= paging_of(loop_).awaited_read_at() + kOtherReadsMs;
-  using enum Paging::Reserves;
-  // Dead letters may have to wait until their target queue has been read, which needs memory too.
-  const Paging::Reserves reserves = host.core().held_deaths().reads_dead_letters() ? kHalf : kAll;
-  const auto claim = paging_of(loop_).claim_read(
-      page.memory_to_read(), is_flowing,
-      !host.is_awaited() || (is_flowing && is_certain) ? reserves : kNone);
-  if (!claim && is_flowing && waited_ms >= kStarvingMs) paging_of(loop_).note_starving_client();
+bool PageReads::try_start(QueueHost& host, const queue::Page& page) {
+  const MemoryUse use = !host.is_awaited()                  ? MemoryUse::kBackgroundRead
+                        : host.has_only_congested_readers() ? MemoryUse::kCongestedRead
+                                                            : MemoryUse::kAwaitedRead;
+  MemoryMeter& meter = paging_of(loop_).meter();
+  const MemoryMeter::Claim claim = meter.claim(use, page.memory_to_read());
+  if (!claim) {
+    waits_at_ = meter.shared_from_this();
+    meter.when_room(this, use, page.memory_to_read(),
+                    [this] { loop_.post([this](Loop&) { retry(); }); });
+    return false;
+  }
+  started_at_ = loop_.now();
   const auto note = std::bind_front(&ReadErrors::note, &queues_of(loop_).read_errors(),
                                     ReadErrors::Place{host.id(), page.number});
-  if (claim) store_of(loop_).page_in(host.store_key(), page.number, note, claim);
-  if (claim && !host.is_awaited()) {
+  store_of(loop_).page_in(host.store_key(), page.number, note, claim);
+  if (!host.is_awaited()) {
     background_ = claim;
     background_at_ = loop_.now();
   }
-  return claim != nullptr;
+  return true;
 }
 
 void PageReads::retry() {
-  constexpr MonotonicMs kPauseMaxMs = 32;
-  constexpr MonotonicMs kRequestsPerMs = 1000;
+  // Another loop may end the congestion of a client.
+  constexpr MonotonicMs kReviewMs = 50;
   Paging& paging = paging_of(loop_);
-  paging.measure();
-  pause_ms_ = std::min(2 * pause_ms_, kPauseMaxMs);
-  bool lacks_memory = false;
+  paging.meter().cancel_waits(this);
+  paging.meter().measure();
+  bool is_starving = false;
   for (const Request& request : std::exchange(waiting_, {})) {
     QueueHost* host = queues_of(loop_).find(request.queue);
     if (host == nullptr) continue;
@@ -80,18 +86,13 @@ void PageReads::retry() {
       host->store_answered(*effects);
     } else if (is_too_early(*host, *page)) {
       waiting_.push_back(request);
-    } else if (try_start(*host, *page, loop_.now() - request.since)) {
-      pause_ms_ = 1;
-    } else {
+    } else if (!try_start(*host, *page)) {
       waiting_.push_back(request);
-      lacks_memory = true;
+      is_starving |= loop_.now() >= std::max(request.since, started_at_) + kReviewMs;
     }
   }
-  if (!lacks_memory) pause_ms_ = 1;
-  if (waiting_.empty()) return;
-  // Reads that only wait for those under way need no help.
-  if (pause_ms_ == kPauseMaxMs) paging.note_starving();
-  timer_.run_by(loop_.now() + pause_ms_ + std::ssize(waiting_) / kRequestsPerMs);
+  if (is_starving) paging.note_starving();
+  if (!waiting_.empty()) timer_.run_by(loop_.now() + kReviewMs);
 }
 
 }  // namespace leveret::server

@@ -1,11 +1,8 @@
 #include "server/core/queues/memory/paging.h"
 
 #include <algorithm>
-#include <numeric>
 #include <vector>
 
-#include "queue/memory/memory_count.h"
-#include "server/core/counters/client_memory.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/discards/discard_keeper.h"
 #include "server/core/queues/home_queues.h"
@@ -40,26 +37,40 @@ constexpr MonotonicMs kInVainMost = 200;
 Paging::Paging(Loop& loop)
     : loop_(loop),
       signals_(loop.index() == 0 ? std::make_shared<Signals>()
-                                 : paging_of(loop.loops().at(0)).signals_) {
+                                 : paging_of(loop.loops().at(0)).signals_),
+      meter_(loop.index() == 0 ? std::make_shared<MemoryMeter>()
+                               : paging_of(loop.loops().at(0)).meter_) {
   loop.at(Step::kPageOut, [this] {
     page_out();
     page_out_unconsumed();
     free_space();
   });
+  // This iteration may have freed what others wait for.
+  loop.at(Step::kSend, [this] {
+    if (meter_->has_waiters()) [[unlikely]]
+      meter_->measure();
+  });
+}
+
+Paging::~Paging() {
+  meter_->cancel_waits(this);
 }
 
 void Paging::set_plan(const MemoryPlan& plan) {
   loop_.assert_home();
   plan_ = plan;
+  meter_->set_plan(plan);
   MessageHistory::set_memory_limit(plan.histories);
   streams_of(loop_).budget =
       std::clamp<std::uint64_t>(plan.paging_budget / 16, 512U << 10, 8U << 20);
   streams_of(loop_).has_memory = [this](const void* cookie) {
-    measure();
+    meter_->measure();
     if (static_cast<const ConsumerLink*>(cookie)->is_congested())
-      return used() < std::midpoint(plan_.paging_budget, plan_.delivery_budget);
-    if (measured_ >= plan_.read_budget) note_starving_client();
-    return used() < plan_.read_budget;
+      return meter_->has_room(MemoryUse::kCongestedRead, plan_.step);
+    // A stream tries again by itself.
+    const bool has_room = meter_->has_room(MemoryUse::kBackgroundRead, 0);
+    if (!has_room) meter_->when_room(this, MemoryUse::kBackgroundRead, 0, [] {});
+    return has_room;
   };
 }
 
@@ -67,71 +78,32 @@ void Paging::set_alarm(bool any, bool memory_low) {
   loop_.assert_home();
   alarm_ = any;
   memory_low_ = memory_low;
-}
-
-void Paging::measure() {
-  loop_.assert_home();
-  measured_ = static_cast<std::uint64_t>(std::max<std::int64_t>(queue::MemoryCount::total(), 0));
-}
-
-std::uint64_t Paging::used() const {
-  return measured_ + queue::MemoryClaim::used(queue::MemoryPool::kBudget);
-}
-
-std::uint64_t Paging::output_copies() const {
-  return std::min(OutputCopyShare::total(), plan_.unread_output);
-}
-
-std::uint64_t Paging::budget() const {
-  // What else takes memory is not known, but messages can make room for it.
-  return memory_low_ ? plan_.paging_budget / 2 : plan_.paging_budget;
+  meter_->set_alarm(memory_low);
 }
 
 bool Paging::may_read_ahead(std::uint64_t bytes) const {
   loop_.assert_home();
   // If no pages can be written, the page would be the first thing to leave memory again.
-  return used() + bytes <= budget() + (alarm_ ? 0 : budget() / kBudgetPart);
+  return meter_->has_room(MemoryUse::kReadAhead,
+                          bytes + (alarm_ ? meter_->paging_budget() / kBudgetPart : 0));
 }
 
-std::shared_ptr<const queue::MemoryClaim> Paging::claim_read(std::uint64_t bytes, bool is_awaited,
-                                                             Reserves reserves) const {
+void Paging::wait_as_holder(const QueueId& queue, std::uint64_t bytes) {
   loop_.assert_home();
-  using queue::MemoryClaim;
-  using enum queue::MemoryPool;
-  const auto claim = [bytes](queue::MemoryPool pool, std::uint64_t room) {
-    if (MemoryClaim::used(pool) + bytes > room) return std::shared_ptr<const MemoryClaim>();
-    auto claimed = std::make_shared<const MemoryClaim>(pool, bytes);
-    // Another loop may have been faster.
-    if (MemoryClaim::used(pool) > room) claimed.reset();
-    return claimed;
-  };
-  const std::uint64_t background = std::midpoint(plan_.delivery_budget, plan_.read_budget);
-  const std::uint64_t limit = is_awaited ? plan_.read_budget : background;
-  if (auto claimed = claim(kBudget, limit - std::min(limit, measured_ + output_copies()))) {
-    if (is_awaited) signals_->awaited_read_at = loop_.now();
-    return claimed;
-  }
-  if (reserves == Reserves::kNone) return nullptr;
-  if (bytes > plan_.read_reserve / 4) {
-    if (is_awaited && reserves == Reserves::kAll) return claim(kLargeReserve, bytes);
-    // A dead letter may keep its memory for long, so it overdraws the budget instead.
-    return used() < background ? claim(kBudget, background - measured_ + bytes) : nullptr;
-  }
-  return claim(kReserve, plan_.read_reserve / (!is_awaited                   ? 4
-                                               : reserves == Reserves::kHalf ? 2
-                                                                             : 1));
+  holders_.insert(queue);
+  // Without a margin, the holder would be woken for each message.
+  meter_->when_room(this, MemoryUse::kHolding, bytes + bytes / 16, [this] {
+    loop_.post([this](Loop&) {
+      for (const QueueId& id : std::exchange(holders_, {})) {
+        if (QueueHost* host = queues_of(loop_).find(id)) queues_of(loop_).mark_dirty(*host);
+      }
+    });
+  });
 }
 
 void Paging::note_starving() {
   loop_.assert_home();
   signals_->starving_until = loop_.now() + kInVainMost;
-}
-
-void Paging::note_starving_client() {
-  loop_.assert_home();
-  // A stream tries again once a second.
-  constexpr MonotonicMs kValidMs = 1500;
-  signals_->client_starves_until = loop_.now() + kValidMs;
 }
 
 void Paging::wake_other_loops() {
@@ -143,16 +115,17 @@ void Paging::wake_other_loops() {
 }
 
 void Paging::page_out() {
-  if (loop_.now() - paged_at_ < kPageOutInterval && !holds_publishers_) return;
+  if (loop_.now() - paged_at_ < kPageOutInterval && !holds_publishers_) {
+    // Pages may have been stored, whose messages can leave memory now.
+    if (is_over_) poll_.run_by(paged_at_ + kPageOutInterval);
+    return;
+  }
   paged_at_ = loop_.now();
-  measure();
-  const std::uint64_t held = used();
-  const std::uint64_t allowed = budget();
+  meter_->measure();
+  const std::uint64_t held = meter_->message_bytes();
+  const std::uint64_t allowed = meter_->paging_budget();
+  is_over_ = held > allowed;
   is_far_over_ = held > allowed + allowed / 4;
-  const std::uint64_t with_output = held + output_copies();
-  hold_deliveries(with_output > plan_.delivery_budget ||
-                  (memory_low_ && held > plan_.delivery_budget / 2) ||
-                  (holds_deliveries_ && with_output > plan_.delivery_budget / kBudgetPart * 7));
   is_store_behind_ = journal_of(loop_).commit_point().store().journal_overflows() ||
                      (is_far_over_ && disk_budget_of(loop_).writes_pages());
   HomeQueues& queues = queues_of(loop_);
@@ -161,8 +134,8 @@ void Paging::page_out() {
   hold_publishers(is_store_behind_ || streams_of(loop_).is_behind() ||
                   loop_.now() < signals_->crowded_until ||
                   (queues.keeper() != nullptr && queues.keeper()->holds_publishers()));
-  // Other loops may end these.
-  if (holds_publishers_ || holds_deliveries_)
+  // Other loops may end a hold, and unacked messages get old enough to be written.
+  if (holds_publishers_ || is_over_)
     poll_.run_by(loop_.now() + (holds_publishers_ ? kPageOutInterval : kInVainMost));
   if (is_far_over_) wake_other_loops();
   if (store_of(loop_).pages_being_written() > 0) return;
@@ -178,28 +151,42 @@ void Paging::page_out_largest(std::uint64_t wanted) {
   sizes.keep_bytes >>= smaller_pages_;
   if (is_far_over_) sizes.pressure = queue::Pressure::kHigh;
   if (loop_.now() < signals_->starving_until) sizes.pressure = queue::Pressure::kStarving;
+  constexpr MonotonicMs kGraceMs = 1000;
+  sizes.keep_due_before = loop_.now() + kGraceMs;
+  if (meter_->message_bytes() < plan_.unacked_grace && !memory_low_)
+    sizes.keep_published_from = loop_.now() - kGraceMs;
   const std::uint64_t room = disk_budget_of(loop_).room_for_pages();
   sizes.may_write = room > 0;
   if (sizes.may_write) wanted = std::min(wanted, room);
   std::uint64_t left = wanted;
-  std::vector<std::pair<std::uint64_t, QueueHost*>> largest;
+  struct Candidate {
+    std::uint64_t bytes;
+    QueueHost* host;
+    bool is_unsettled;  // its unacked messages and dead letters, instead of its ready ones
+  };
+  std::vector<Candidate> largest;
   std::uint64_t backlogs = 0;
   queues_of(loop_).for_each([&](QueueHost& host) {
     backlogs += host.core().storage().backlog_bytes() >= kSmallPageBytes ? 1 : 0;
     const std::uint64_t bytes = host.bytes_in_memory();
-    if (bytes >= kKeptTimes * sizes.keep_bytes) largest.emplace_back(bytes, &host);
+    if (bytes >= kKeptTimes * sizes.keep_bytes) largest.push_back({bytes, &host, false});
+    // A stream's unacked messages are those that it is writing.
+    const std::uint64_t unsettled =
+        host.stream() ? 0 : host.core().storage().unsettled_bytes_in_memory();
+    if (unsettled > kKeptTimes * sizes.keep_bytes) largest.push_back({unsettled, &host, true});
   });
-  std::sort(largest.begin(), largest.end(), std::greater<>{});
+  std::ranges::stable_sort(largest, std::greater<>{}, &Candidate::bytes);
   const bool may_be_smaller = sizes.keep_bytes > kKeepLeast;
-  for (const auto& [bytes, host] : largest) {
+  for (const auto& [bytes, host, is_unsettled] : largest) {
     queue::PageSizes own = sizes;
     own.page_bytes = page_bytes_for(*host, sizes.page_bytes, backlogs);
     if (!may_be_smaller) own.keep_bytes = 0;
-    left -= host->page_out(std::min(bytes, left), own);
+    const std::uint64_t part = std::min(bytes, left);
+    left -= is_unsettled ? host->offload(part, own) : host->page_out(part, own);
     if (left == 0) return;
   }
-  // The rest is in smaller queues, whose turn it is next, or unacknowledged, and looking for it
-  // takes time.
+  // The rest is in smaller queues, whose turn it is next, or cannot leave memory, and looking for
+  // it takes time.
   if (may_be_smaller) ++smaller_pages_;
   const MonotonicMs end = loop_.clock().now_ms();
   const MonotonicMs took = end - begin;
@@ -252,11 +239,6 @@ void Paging::page_out_unconsumed() {
 void Paging::hold_publishers(bool hold) {
   if (std::exchange(holds_publishers_, hold) == hold || hold) return;
   if (on_release_) on_release_();
-}
-
-void Paging::hold_deliveries(bool hold) {
-  if (std::exchange(holds_deliveries_, hold) == hold || hold) return;
-  queues_of(loop_).for_each([](QueueHost& host) { host.feed_starved(); });
 }
 
 void Paging::free_space() {

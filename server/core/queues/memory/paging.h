@@ -5,9 +5,12 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <set>
 #include <utility>
 #include <vector>
 
+#include "server/core/queues/memory/memory_meter.h"
+#include "server/core/queues/queue_identity.h"
 #include "server/runtime/loop/deadline_timer.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/memory_plan.h"
@@ -17,12 +20,18 @@ namespace leveret::server {
 class QueueHost;
 
 // The part of a loop that keeps messages within the memory plan: it moves the largest queues to the
-// disk, and holds publishers and consumers back where that is not enough.
+// disk, and holds publishers back while the disk is slower than they are.
 //
 // Home loop: the one given.
 class Paging {
  public:
   explicit Paging(Loop& loop);
+  ~Paging();
+  Paging(const Paging&) = delete;
+  Paging& operator=(const Paging&) = delete;
+
+  // All loops share it.
+  MemoryMeter& meter() const { return *meter_; }
 
   void set_plan(const MemoryPlan& plan);
   const MemoryPlan& plan() const { return plan_; }
@@ -37,9 +46,8 @@ class Paging {
   bool holds_publishers() const { return holds_publishers_; }
   // The part of that which also holds back the messages that the broker moves itself.
   bool is_store_behind() const { return is_store_behind_; }
-  // Memory is short although queues have moved to the disk what they could: a consumer that has
-  // much unacknowledged gets nothing until it acknowledges some of it, or memory is there again.
-  bool holds_deliveries() const { return holds_deliveries_; }
+  // The queue is pumped when a holder of so many bytes may have more.
+  void wait_as_holder(const QueueId& queue, std::uint64_t bytes);
   // After a publish to a queue without consumers. True: the queue has more in memory than it needs,
   // and its publisher is not to be read while writes_backlog(). Other publishers are not affected.
   bool note_unconsumed(QueueHost& host);
@@ -50,41 +58,21 @@ class Paging {
         static_cast<std::uint64_t>(std::max<std::int64_t>(queue::Message::bytes_alive(), 0));
     return !alarm_ && alive + bytes < plan_.watermark / 4 * 3;
   }
-  // Updates the total that the next two functions use. Otherwise it is up to 2 ms old.
-  void measure();
   // Reading ahead stays far below the memory at which publishers are held.
   bool may_read_ahead(std::uint64_t bytes) const;
-  // How much of the reserves a read may use.
-  enum class Reserves : std::uint8_t { kNone, kHalf, kAll };
-  // Null: there is no memory for a read of that size now. `is_awaited`: a client waits for it.
-  std::shared_ptr<const queue::MemoryClaim> claim_read(std::uint64_t bytes, bool is_awaited,
-                                                       Reserves reserves) const;
-  // When a read that a client waits for last began within the budget, on any loop.
-  MonotonicMs awaited_read_at() const { return signals_->awaited_read_at; }
   // Reads have been waiting for a while. All loops then give up whatever they can.
   void note_starving();
-  // A client that reads its socket gets nothing for lack of memory. This holds on all loops, for
-  // a little more than a second.
-  void note_starving_client();
-  bool has_starving_client() const { return loop_.now() < signals_->client_starves_until; }
   bool is_far_over_budget() const { return is_far_over_; }
   const queue::PageSizes& page_sizes() const { return plan_.pages; }
 
  private:
   // What the loops tell each other. All are times.
   struct Signals {
-    std::atomic<MonotonicMs> awaited_read_at{0};
     std::atomic<MonotonicMs> starving_until{0};
-    std::atomic<MonotonicMs> client_starves_until{0};
     std::atomic<MonotonicMs> crowded_until{0};  // see LoopBudget::holds_publishers()
     std::atomic<MonotonicMs> next_wake_up{0};
   };
 
-  std::uint64_t budget() const;
-  // With the claims.
-  std::uint64_t used() const;
-  // Small bodies are copied to the buffers of sockets, where slow clients keep them a second time.
-  std::uint64_t output_copies() const;
   // An idle loop may have the queues that should be paged out.
   void wake_other_loops();
   void page_out();
@@ -95,25 +83,25 @@ class Paging {
   std::uint64_t page_bytes_for(QueueHost& host, std::uint64_t least, std::uint64_t backlogs) const;
   void page_out_unconsumed();
   void hold_publishers(bool hold);
-  void hold_deliveries(bool hold);
   // Has the state saved, so that the disk space of what was consumed comes back.
   void free_space();
 
   Loop& loop_;
   const std::shared_ptr<Signals> signals_;
+  const std::shared_ptr<MemoryMeter> meter_;
   DeadlineTimer poll_{loop_, [] {}};  // causes a loop iteration
   MemoryPlan plan_;
   std::function<void()> on_release_;
   bool alarm_ = false;
   bool memory_low_ = false;
   bool holds_publishers_ = false;
-  bool holds_deliveries_ = false;
   bool writes_backlog_ = false;
   std::vector<QueueId> unconsumed_;      // from note_unconsumed()
   MonotonicMs unconsumed_again_at_ = 0;  // after an attempt that moved nothing
   bool is_far_over_ = false;
   bool is_store_behind_ = false;
-  std::uint64_t measured_ = 0;     // MemoryCount::total()
+  bool is_over_ = false;
+  std::set<QueueId> holders_;      // from wait_as_holder()
   int smaller_pages_ = 0;          // times that their sizes were halved for want of large queues
   bool free_timer_runs_ = false;   // free_space() waits for it
   MonotonicMs paged_at_ = 0;       // when page_out() looked last

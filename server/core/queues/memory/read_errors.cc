@@ -26,7 +26,7 @@ MonotonicMs pause_after_read_error(MonotonicMs failing_ms, MonotonicMs attempt_m
 bool still_needs(QueueHost& host, const ReadErrors::Place& place) {
   if (place.page == 0) return true;
   const queue::Page* page = host.core().pages().find_page(place.page);
-  return page != nullptr && !page->resident;
+  return page != nullptr && page->has_unread();
 }
 
 }  // namespace

@@ -54,16 +54,11 @@ SessionQueue::SessionQueue(Loop& loop, const QueueId& id)
     : loop_(&loop), host_(queues_of(loop).find(id)) {}
 
 bool SessionQueue::has_ready(MessageSeq seq) const {
-  queue::Cursor cursor;
-  for (std::size_t level = 0;; ++level) {
-    cursor.levels_done = level;
-    cursor.after = MessageSeq(seq.value - 1);
-    const queue::Look seen = host_->core().view().look(&cursor, 1);
-    if (seen.page != nullptr && seen.page->alive.contains(seq.value)) return true;
-    if (std::ranges::find(seen.entries, seq, &queue::Entry::seq) != seen.entries.end()) return true;
-    // A look that finds nothing has gone through all lower priorities, too.
-    if (seen.page == nullptr && seen.entries.empty()) return false;
+  const queue::MessageQueue& core = host_->core();
+  for (std::size_t level = 0; level < core.levels(); ++level) {
+    if (core.pages().locate(level, seq.value).seq == seq.value) return true;
   }
+  return false;
 }
 
 std::vector<queue::Entry> SessionQueue::ready_after(MessageSeq seq) const {
@@ -98,7 +93,6 @@ bool SessionQueue::move_in(const queue::MessageRef& copy, const QueueId& from, M
 ConsumerId SessionQueue::consume(ConnectionId connection, Receiver* receiver) const {
   Consumer consumer;
   consumer.to = {connection, loop_->index(), {}, 0};
-  consumer.limits_own_memory = true;
   return host_->consume(consumer, receiver, 0).id;
 }
 
