@@ -6,6 +6,7 @@
 #include <type_traits>
 
 #include "config/model/catalog.h"
+#include "config/model/vhost_limits.h"
 #include "config/yaml/included_definitions.h"
 #include "protocol/base/crypto.h"
 #include "protocol/field_table.h"
@@ -103,6 +104,16 @@ auto stored_members(Configuration& it) {
                   it.opens_guest_by_default, it.default_login_given);
 }
 
+// These follow the members of a vhost, but only if one is set. So a file without them has the same
+// digest on the nodes of a cluster that run an earlier release.
+std::vector<std::int64_t*> limits_without_column(VhostDefinition& vhost) {
+  std::vector<std::int64_t*> limits;
+  for (const VhostLimitKey& key : kVhostLimitKeys) {
+    if (!key.has_column) limits.push_back(&(vhost.limits.*key.member));
+  }
+  return limits;
+}
+
 // Lists and structures become tables whose entries have no names.
 template <typename Member>
 void write_member(protocol::FieldTableBuilder& out, Member& member) {
@@ -119,6 +130,12 @@ void write_member(protocol::FieldTableBuilder& out, Member& member) {
     } else {
       std::apply([&parts](auto&... part) { (write_member(parts, part), ...); },
                  stored_members(member));
+    }
+    if constexpr (std::is_same_v<Member, VhostDefinition>) {
+      const auto limits = limits_without_column(member);
+      if (std::ranges::any_of(limits, [](const std::int64_t* it) { return *it != -1; })) {
+        for (std::int64_t* limit : limits) write_member(parts, *limit);
+      }
     }
     out.table("", parts.bytes());
   }
@@ -147,6 +164,9 @@ void read_member(protocol::FieldTable::Iterator& next, Member& member) {
     } else {
       std::apply([&parts](auto&... part) { (read_member(parts, part), ...); },
                  stored_members(member));
+    }
+    if constexpr (std::is_same_v<Member, VhostDefinition>) {
+      for (std::int64_t* limit : limits_without_column(member)) read_member(parts, *limit);
     }
   }
   ++next;

@@ -26,9 +26,15 @@ struct PublishLimits {
 // A limit that somebody has set to none: it is listed, which -1 is not.
 inline constexpr std::int64_t kSetUnlimited = -2;
 
+// vhost_limits.h has the names.
 struct VhostLimits {
   std::int64_t max_connections = -1;  // -1: none
   std::int64_t max_queues = -1;
+  std::int64_t max_bytes = -1;  // of message bodies
+  std::int64_t max_channels = -1;
+  std::int64_t max_consumers = -1;
+  std::int64_t max_exchanges = -1;
+  std::int64_t max_bindings = -1;
   PublishLimits publish = {};
 
   bool operator==(const VhostLimits&) const = default;

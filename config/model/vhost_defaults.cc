@@ -1,14 +1,15 @@
 #include "config/model/vhost_defaults.h"
 
 #include "config/model/catalog.h"
+#include "config/model/vhost_limits.h"
 
 namespace leveret::config {
 
 void VhostDefaults::add_limits(VhostDefinition* vhost) const {
   for (const ForLimits& entry : limits) {
     if (!entry.vhosts.matches(vhost->name)) continue;
-    for (const auto limit : {&VhostLimits::max_connections, &VhostLimits::max_queues}) {
-      if (vhost->limits.*limit == -1) vhost->limits.*limit = entry.limits.*limit;
+    for (const VhostLimitKey& key : kVhostLimitKeys) {
+      if (vhost->limits.*key.member == -1) vhost->limits.*key.member = entry.limits.*key.member;
     }
     return;
   }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "config/model/policy.h"
+#include "config/model/vhost_limits.h"
 #include "config/rabbitmq/rabbitmq_conf_settings.h"
 #include "config/yaml/yaml_reader.h"
 #include "config/yaml/yaml_users.h"
@@ -106,12 +107,12 @@ VhostDefaults::ForUser read_user_of_vhosts(ConfGroup& group) {
 VhostDefaults read_vhost_defaults(ConfSettings& conf) {
   VhostDefaults defaults;
   for (ConfGroup& group : conf_groups(conf, "default_limits.vhosts.")) {
-    const auto limit = [&group](const char* key) {
-      const auto value = group.take(key);
-      return value ? value->integer(-1, INT32_MAX) : -1;
-    };
-    defaults.limits.push_back(
-        {group.vhosts("pattern"), {limit("max_connections"), limit("max_queues")}});
+    VhostDefaults::ForLimits entry{group.vhosts("pattern"), {}};
+    for (const VhostLimitKey& key : kVhostLimitKeys) {
+      if (const auto value = group.take(key.yaml_key))
+        entry.limits.*key.member = value->integer(-1, key.is_size ? INT64_MAX : INT32_MAX);
+    }
+    defaults.limits.push_back(std::move(entry));
   }
   for (ConfGroup& group : conf_groups(conf, "default_policies.operator.")) {
     VhostDefaults::ForPolicy entry = read_default_policy(group);

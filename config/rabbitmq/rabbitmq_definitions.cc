@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include "config/model/arguments.h"
@@ -12,6 +13,7 @@
 #include "config/model/links_stopped.h"
 #include "config/model/password.h"
 #include "config/model/setting_table.h"
+#include "config/model/vhost_limits.h"
 #include "config/yaml/yaml_loader.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/spelling.h"
@@ -348,7 +350,8 @@ std::string_view RabbitmqItems::adopt_parameter(YamlNode* parameter) {
   YamlNode value = take(parameter, "value");
   pairs_to_mapping(&value);
   if (component == kVhostLimits) {
-    keep_keys(&value, kVhostLimits, {"max-connections", "max-queues"});
+    std::apply([&](const auto&... key) { keep_keys(&value, kVhostLimits, {key.api_name...}); },
+               kVhostLimitKeys);
     adopt_limits(&value);
     put(parameter, "limits", std::move(value));
     return kVhostLimits;

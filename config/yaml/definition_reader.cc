@@ -13,8 +13,10 @@
 #include "config/model/redelivery_keys.h"
 #include "config/model/router_binding.h"
 #include "config/model/setting_table.h"
+#include "config/model/vhost_limits.h"
 #include "config/yaml/config_check.h"
 #include "config/yaml/yaml_rows.h"
+#include "config/yaml/yaml_scalar.h"
 #include "config/yaml/yaml_users.h"
 
 namespace leveret::config {
@@ -224,8 +226,18 @@ VhostDefinition DefinitionReader::read_vhost(const YamlValue& item) {
 
 VhostLimits DefinitionReader::read_vhost_limits(const YamlValue& limits) {
   const YamlFields fields(limits, yaml_keys::kVhostLimits);
-  return {fields.limit_or("max_connections", -1, -1, kLimitMax),
-          fields.limit_or("max_queues", -1, -1, kLimitMax), read_publish_limits(fields)};
+  VhostLimits result;
+  for (const VhostLimitKey& key : kVhostLimitKeys) {
+    const auto value = fields.find(key.yaml_key);
+    if (!value || value->is_unlimited()) continue;
+    if (!key.is_size) {
+      result.*key.member = value->integer(-1, kLimitMax);
+    } else if (parse_integer(value->text()) != -1) {
+      result.*key.member = static_cast<std::int64_t>(value->size(0, INT64_MAX));
+    }
+  }
+  result.publish = read_publish_limits(fields);
+  return result;
 }
 
 PermissionDefinition DefinitionReader::read_permission(const YamlValue& item) const {

@@ -39,6 +39,11 @@ inline constexpr YamlMapping kListener{"listeners", kListenerKeys};
 inline constexpr YamlKey kVhostLimitsKeys[] = {
     {"max_connections", kNumber},
     {"max_queues", kNumber},
+    {"max_bytes", kNumber},
+    {"max_channels", kNumber},
+    {"max_consumers", kNumber},
+    {"max_exchanges", kNumber},
+    {"max_bindings", kNumber},
     {"max_publish_rate", kNumber},
     {"max_publish_bytes_rate", kNumber},
 };

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "config/model/policy.h"
+#include "config/model/vhost_limits.h"
 
 namespace leveret::server {
 
@@ -20,14 +21,16 @@ class PlanValues : public std::map<std::string, std::string> {
     put("default_queue_type", it.default_queue_type);
     put("protected_from_deletion", it.protected_from_deletion ? "true" : "");
     put("tracing", it.tracing ? "true" : "");
-    put_limit("max_queues", it.limits.max_queues);
-    put_common_limits(it.limits);
+    for (const config::VhostLimitKey& key : config::kVhostLimitKeys)
+      put_limit(key.yaml_key, it.limits.*key.member);
+    put_publish_limits(it.limits.publish);
   }
   explicit PlanValues(const config::UserDefinition& it) {
     put("password", it.password_hash);
     put_tags(it.tags);
     put_limit("max_channels", it.limits.max_channels);
-    put_common_limits(it.limits);
+    put_limit("max_connections", it.limits.max_connections);
+    put_publish_limits(it.limits.publish);
   }
   explicit PlanValues(const config::PermissionDefinition& it) {
     put_pattern("configure", it.configure);
@@ -71,10 +74,9 @@ class PlanValues : public std::map<std::string, std::string> {
   void put_limit(const std::string& key, std::int64_t limit) {
     if (limit >= 0) put(key, std::to_string(limit));
   }
-  void put_common_limits(const auto& limits) {
-    put_limit("max_connections", limits.max_connections);
-    put_limit("max_publish_rate", limits.publish.max_rate);
-    put_limit("max_publish_bytes_rate", limits.publish.max_bytes_rate);
+  void put_publish_limits(const config::PublishLimits& limits) {
+    put_limit("max_publish_rate", limits.max_rate);
+    put_limit("max_publish_bytes_rate", limits.max_bytes_rate);
   }
   void put_table(protocol::FieldTable table) {
     for (const auto& [key, value] : table) {

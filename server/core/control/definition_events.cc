@@ -1,6 +1,7 @@
 #include "server/core/control/definition_events.h"
 
 #include "config/model/policy.h"
+#include "config/model/vhost_limits.h"
 
 namespace leveret::server {
 namespace {
@@ -106,8 +107,9 @@ void emit_limits_event(Turn& turn, const config::VhostLimits& before,
   if (limits == before) return;
   FieldTableBuilder fields;
   fields.string("vhost", vhost.name).string("name", "limits");
-  if (limits.max_connections >= 0) fields.int64("max-connections", limits.max_connections);
-  if (limits.max_queues >= 0) fields.int64("max-queues", limits.max_queues);
+  for (const config::VhostLimitKey& key : config::kVhostLimitKeys) {
+    if (limits.*key.member >= 0) fields.int64(key.api_name, limits.*key.member);
+  }
   turn.emit_final(
       {limits == config::VhostLimits() ? kVhostLimitsCleared : kVhostLimitsSet, fields.take()});
 }

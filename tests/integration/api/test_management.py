@@ -52,7 +52,10 @@ def test_a_setting_is_in_force_only_with_those_that_it_needs(api, key, value, ne
 def test_changes_outlive_a_kill_and_guest_stays_deleted(api):
     admin = api.add_user("admin", "administrator")
     admin("PUT", "vhosts/shop", {"default_queue_type": "quorum"})
-    admin("PUT", "vhost-limits/shop/max-queues", {"value": 5})
+    limits = {f"max-{name}": 5_000_000_000 if name == "bytes" else 50 + i
+              for i, name in enumerate(["queues", "bytes", "channels", "consumers", "exchanges", "bindings"])}
+    for name, value in limits.items():
+        admin("PUT", f"vhost-limits/shop/{name}", {"value": value})
     admin("PUT", "policies/shop/short", {"pattern": "", "definition": {"max-length": 7}})
     admin("PUT", "queues/shop/q", {"durable": True})
     admin("DELETE", "users/guest")
@@ -60,6 +63,9 @@ def test_changes_outlive_a_kill_and_guest_stays_deleted(api):
     before = admin("GET", "definitions")
     api.kill_and_start()
     assert admin("GET", "definitions") == before
+    admin("DELETE", "parameters/vhost-limits/shop/limits")
+    admin("POST", "definitions", before)
+    assert admin("GET", "vhost-limits/shop") == [{"vhost": "shop", "value": limits}]
     assert api.send("GET", "whoami")[0] == 401
     assert {"key": "max-length", "value": 7, "source": "policy", "policy": "short", "in_force": True} in admin(
         "GET", "queues/shop/q")["settings"]

@@ -9,6 +9,7 @@
 
 #include "config/model/exchange_types.h"
 #include "config/model/link_sections.h"
+#include "config/model/vhost_limits.h"
 #include "config/rabbitmq/subscription_queues.h"
 #include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_loader.h"
@@ -130,8 +131,8 @@ void replace_limits(const YamlNode* named, const config::VhostLimits& given,
                     config::VhostLimits* limits) {
   refuse_publish_limits(given.publish);
   *limits = {.publish = limits->publish};
-  take_limit(named, "max_connections", given.max_connections, &limits->max_connections);
-  take_limit(named, "max_queues", given.max_queues, &limits->max_queues);
+  for (const config::VhostLimitKey& key : config::kVhostLimitKeys)
+    take_limit(named, key.yaml_key, given.*key.member, &(limits->*key.member));
 }
 
 bool has_administrator_with_password(const config::Catalog& catalog) {

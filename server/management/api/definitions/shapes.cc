@@ -11,6 +11,7 @@
 #include "config/model/password.h"
 #include "config/model/pattern.h"
 #include "config/model/policy.h"
+#include "config/model/vhost_limits.h"
 #include "config/rabbitmq/rabbitmq_definitions.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/words.h"
@@ -29,7 +30,10 @@ using NamedLimits = std::map<std::string_view, std::int64_t*>;
 }
 
 NamedLimits named_limits(config::VhostLimits& limits) {
-  return {{"max-connections", &limits.max_connections}, {"max-queues", &limits.max_queues}};
+  NamedLimits named;
+  for (const config::VhostLimitKey& key : config::kVhostLimitKeys)
+    named.emplace(key.api_name, &(limits.*key.member));
+  return named;
 }
 
 NamedLimits named_limits(config::UserLimits& limits) {
@@ -46,9 +50,13 @@ std::string table_of_limits(const NamedLimits& limits) {
 
 void set_named_limit(const NamedLimits& limits, std::string_view name,
                      const std::optional<protocol::FieldValue>& value) {
-  if (!limits.contains(name))
-    validation_failed(fmt::format("'{}' is not a known limit; expected {} or {}", name,
-                                  limits.begin()->first, limits.rbegin()->first));
+  if (!limits.contains(name)) {
+    std::string others;
+    for (auto it = limits.begin(); std::next(it) != limits.end(); ++it)
+      others.append(others.empty() ? "" : ", ").append(it->first);
+    validation_failed(fmt::format("'{}' is not a known limit; expected {} or {}", name, others,
+                                  limits.rbegin()->first));
+  }
   if (value && !value->integer())
     validation_failed(
         fmt::format("{} should be a number, actually was {}", name, value->to_text()));

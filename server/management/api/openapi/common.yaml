@@ -41,7 +41,7 @@ path:
   user_limit: max-connections|max-channels The limit.
   variant: string Any value is accepted.
   vhost: string The name of a vhost. The default vhost `/` is encoded as `%2F`.
-  vhost_limit: max-connections|max-queues The limit.
+  vhost_limit: max-connections|max-queues|max-bytes|max-channels|max-consumers|max-exchanges|max-bindings The limit.
 
 query:
   columns:

@@ -113,7 +113,8 @@ CommandGroup vhost_commands() {
        .run = list_vhost_limits},
       {.usage = "set_vhost_limits JSON",
        .summary = "Set the limits of a vhost",
-       .description = "JSON is an object with keys such as `max-connections` and `max-queues`.",
+       .description =
+           "JSON is an object with keys such as `max-connections`, `max-queues` and `max-bytes`.",
        .example = R"(set_vhost_limits -p shop '{"max-queues":500}')",
        .announcement = R"(Setting limits for vhost "{v}")",
        .run = parameter_handler("parameters/vhost-limits/{v}/limits", R"('{"max-queues":500}')")},

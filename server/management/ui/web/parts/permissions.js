@@ -3,12 +3,12 @@ import { at, request } from '../core/api.js';
 import { h } from '../core/dom.js';
 import { live, refresh } from '../core/live.js';
 import { loadSession, vhostNames } from '../core/session.js';
-import { sayCount, t } from '../core/words.js';
+import { sayBytes, sayCount, t } from '../core/words.js';
 import { aside, bar, button, facts, fileNote, linkTo, panel } from './blocks.js';
 import { selectField, textField, withKey } from './fields.js';
 import { blaming, deleteButton, fieldGrid, formDialog } from './forms.js';
 import { pagedList, textColumn } from './table.js';
-import { nameField, numberField } from './value-fields.js';
+import { nameField, numberField, sizeField } from './value-fields.js';
 
 /** @param {Partial<Permission>} given */
 export function patternFields(given) {
@@ -109,23 +109,26 @@ function permissionList(path, list, owner) {
 
 /**
  * @param {string} path
- * @param {('max-connections' | 'max-channels' | 'max-queues')[]} names
+ * @param {`max-${'connections' | 'channels' | 'queues' | 'bytes' | 'consumers' | 'exchanges' | 'bindings'}`[]} names
  * @param {boolean} changeable
  */
 export function limitList(path, names, changeable) {
   /** @param {Record<string, number>} limits */
   const edit = (limits) => {
-    const fields = names.map((name) =>
-      withKey(name, numberField(`limit.${name}`, limits[name] >= 0 ? limits[name] : undefined)),
-    );
+    const fields = names.map((name) => {
+      const field = name === 'max-bytes' ? sizeField : numberField;
+      return withKey(name, field(`limit.${name}`, limits[name] >= 0 ? limits[name] : undefined));
+    });
     formDialog(t('limits'), [fieldGrid(...fields), aside(t('limits.hint'))], t('save'), async () => {
       for (const [i, { value }] of fields.entries())
         await request(value === undefined ? 'DELETE' : 'PUT', `${path}/${names[i]}`, { value });
       return t('saved');
     });
   };
+  /** @type {(name: string, limit: number) => string} */
+  const say = (name, limit) => (limit >= 0 ? (name === 'max-bytes' ? sayBytes : sayCount)(limit) : t('no_limit'));
   return live(path, (/** @type {{value: Record<string, number>}[]} */ [{ value } = { value: {} }]) => [
-    panel(facts(names.map((name) => [`limit.${name}`, value[name] >= 0 ? sayCount(value[name]) : t('no_limit')]))),
+    panel(facts(names.map((name) => [`limit.${name}`, say(name, value[name])]))),
     changeable && button(t('limits.edit'), () => edit(value)),
   ]);
 }

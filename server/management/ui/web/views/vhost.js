@@ -22,7 +22,11 @@ export default async function () {
   const name = param('name');
   const path = at`vhosts/${name}`;
   const limits = (changeable = false) =>
-    limitList(at`vhost-limits/${name}`, ['max-connections', 'max-queues'], changeable);
+    limitList(
+      at`vhost-limits/${name}`,
+      ['max-connections', 'max-queues', 'max-bytes', 'max-channels', 'max-consumers', 'max-exchanges', 'max-bindings'],
+      changeable,
+    );
   if (!hasTag('administrator')) return [heading(name), limits()];
   /** @type {Vhost} */
   const vhost = await read(`${path}?explain=true`);
