@@ -6,6 +6,8 @@
 #include <limits>
 #include <utility>
 
+#include "config/model/vhost_limits.h"
+#include "protocol/base/words.h"
 #include "protocol/field_table.h"
 
 namespace leveret::config {
@@ -109,16 +111,46 @@ Change policy_change(Kind kind, const PolicyDefinition& policy, Origin origin) {
            name_of(kOrigins, origin)}};
 }
 
+// A limit without a column is a further tag, such as "leveret-max-bytes=1000". A new column would
+// need a new format version, which the older nodes of a cluster refuse during an upgrade.
+std::string limit_tag_prefix(const VhostLimitKey& key) {
+  return std::string("leveret-") + key.api_name + "=";
+}
+
+std::vector<std::string> tags_with_limits(const VhostDefinition& vhost) {
+  std::vector<std::string> tags = vhost.tags;
+  for (const VhostLimitKey& key : kVhostLimitKeys) {
+    const std::int64_t limit = vhost.limits.*key.member;
+    if (!key.has_column && limit != -1)
+      tags.push_back(limit_tag_prefix(key) + std::to_string(limit));
+  }
+  return tags;
+}
+
+void take_limits_from_tags(VhostDefinition* vhost) {
+  for (const VhostLimitKey& key : kVhostLimitKeys) {
+    const std::string prefix = limit_tag_prefix(key);
+    std::erase_if(vhost->tags, [&](std::string_view tag) {
+      if (key.has_column || !tag.starts_with(prefix)) return false;
+      const auto limit = whole_number<std::int64_t>(tag.substr(prefix.size()));
+      if (limit) vhost->limits.*key.member = *limit;
+      return limit.has_value();
+    });
+  }
+}
+
 bool read(const Row& row, Stored<VhostDefinition>* to) {
   VhostDefinition& vhost = to->definition;
-  return Columns(row)
-      .text(&vhost.name)
-      .text(&vhost.description)
-      .tags(&vhost.tags)
-      .number(&vhost.limits.max_connections)
-      .number(&vhost.limits.max_queues)
-      .name(kOrigins, &to->origin)
-      .ok();
+  const bool ok = Columns(row)
+                      .text(&vhost.name)
+                      .text(&vhost.description)
+                      .tags(&vhost.tags)
+                      .number(&vhost.limits.max_connections)
+                      .number(&vhost.limits.max_queues)
+                      .name(kOrigins, &to->origin)
+                      .ok();
+  take_limits_from_tags(&vhost);
+  return ok;
 }
 
 bool read(const Row& row, Stored<UserDefinition>* to) {
@@ -299,8 +331,8 @@ void decode_table(const RowSource& rows, Kind kind, std::vector<Item>* items,
 Change put_vhost(const VhostDefinition& vhost, Origin origin) {
   return {Kind::kVhost,
           false,
-          {vhost.name, vhost.description, join(vhost.tags), vhost.limits.max_connections,
-           vhost.limits.max_queues, name_of(kOrigins, origin)}};
+          {vhost.name, vhost.description, join(tags_with_limits(vhost)),
+           vhost.limits.max_connections, vhost.limits.max_queues, name_of(kOrigins, origin)}};
 }
 
 Change put_user(const UserDefinition& user, Origin origin) {

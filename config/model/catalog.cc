@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "config/model/vhost_limits.h"
 #include "protocol/field_table.h"
 
 namespace leveret::config {
@@ -61,12 +60,6 @@ Keyed<ParameterDefinition> vhost_extras(const VhostDefinition* vhost) {
   if (vhost->tracing) extras.put({vhost->name, kVhostExtras, "tracing", ""});
   if (!vhost->default_queue_type.empty())
     extras.put({vhost->name, kVhostExtras, "default_queue_type", vhost->default_queue_type});
-  for (const VhostLimitKey& key : kVhostLimitKeys) {
-    const std::int64_t limit = vhost->limits.*key.member;
-    if (key.has_column || limit == -1) continue;
-    extras.put({vhost->name, kVhostExtras, key.yaml_key,
-                protocol::FieldTableBuilder().int64("value", limit).take()});
-  }
   return extras;
 }
 
@@ -160,14 +153,6 @@ Catalog made_at_run_time(const StoredDefinitions& stored) {
     const CatalogKey type{vhost.name, kVhostExtras, "default_queue_type"};
     if (const auto* given = made.parameters.get(type)) vhost.default_queue_type = given->value;
     made.parameters.remove(type);
-    for (const VhostLimitKey& limit : kVhostLimitKeys) {
-      const CatalogKey name{vhost.name, kVhostExtras, limit.yaml_key};
-      const auto* given = made.parameters.get(name);
-      if (given == nullptr) continue;
-      if (const auto value = protocol::FieldTable(given->value).find("value"))
-        vhost.limits.*limit.member = value->integer().value_or(-1);
-      made.parameters.remove(name);
-    }
     made.vhosts.put(vhost);
   }
   return made;

@@ -13,8 +13,8 @@ struct VhostLimitKey {
   const char* api_name;
   std::int64_t VhostLimits::*member;
   bool is_size = false;  // bytes, which YAML may give with a unit; otherwise a count
-  // The table `vhosts` has a column for it. The others are stored as parameters, so that a
-  // database without them is the same for earlier releases.
+  // The table `vhosts` has a column for it. The others are stored among the tags, so that
+  // earlier releases can still open the database.
   bool has_column = false;
 };
 
