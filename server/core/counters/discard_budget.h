@@ -15,8 +15,6 @@ struct DiscardBudget {
 
   // Messages arrive faster than they are evicted.
   std::atomic<bool> is_behind = false;
-  // Unacked messages, which cannot be evicted, exceed discarded.max_bytes.
-  std::atomic<bool> is_full = false;
 };
 
 }  // namespace leveret::server

@@ -166,15 +166,16 @@ def test_a_paged_backlog_is_kept_in_order_and_a_kill_loses_nothing(api, channel,
     assert how == "expire" or numbers_in(api) == list(range(900))
 
 
-def test_the_bounds_hold_for_all_vhosts_and_the_oldest_go_first(api, channel, open_channel):
+def test_the_bounds_hold_for_all_vhosts_and_the_oldest_of_the_largest_go_first(api, channel, open_channel):
     api("PUT", "vhosts/v", {})
-    send(open_channel(vhost="v"), "", "nowhere", *numbered(200))
+    send(open_channel(vhost="v"), "", "nowhere", *numbered(100))
     api.kill_and_start()
     channel = open_channel()
     reload(api, {"max_bytes": 3_000_000})
-    send(channel, "", "nowhere", *numbered(200))
-    eventually(lambda: numbers_in(api, "queues/v/" + KEPT) in [list(range(first, 200)) for first in range(103, 115)])
-    assert channel.ready(KEPT) == 200
+    send(channel, "", "nowhere", *numbered(300))
+    eventually(lambda: numbers_in(api) in [list(range(first, 300)) for first in range(103, 115)])
+    assert numbers_in(api, "queues/v/" + KEPT) == list(range(100))
+    api("DELETE", f"queues/v/{KEPT}/contents")
 
     reload(api, {"max_bytes": 100_000})
     send(channel, "", "nowhere", "x" * 100_000)
@@ -182,7 +183,7 @@ def test_the_bounds_hold_for_all_vhosts_and_the_oldest_go_first(api, channel, op
     send(channel, "", channel.queue("q", durable=True), *numbered(300))
     assert channel.call("queue.purge", queue="q").message_count == 300
     eventually(lambda: numbers_in(api) == list(range(291, 300)))
-    assert counted(api, "evicted") + counted(api, "not_kept") == 701 - 9
+    assert counted(api, "evicted") + counted(api, "not_kept") == 601 - 9
     send(channel, "", "nowhere", *[""] * 50, headers={"large": "x" * 30000})
     channel.await_ready(KEPT, 3)
 
@@ -203,6 +204,10 @@ def test_unacked_messages_count_towards_the_bound(api, channel, open_channel):
     last = reader.deliveries(3)[-1]
     reload(api, {"max_bytes": 25_000})
     eventually(lambda: not next_is_kept())
+    api("PUT", "vhosts/v", {})
+    other = open_channel(vhost="v")
+    send(other, "", "nowhere", *numbered(5))
+    eventually(lambda: numbers_in(api, "queues/v/" + KEPT) == [4])
     reader.send("basic.ack", delivery_tag=last.delivery_tag, multiple=True)
     eventually(next_is_kept)
 

@@ -70,8 +70,10 @@ queue::MessageRef DiscardKeeper::copy_for_publisher(const VhostView& vhost,
 
 bool DiscardKeeper::has_room(const VhostView* vhost, std::uint64_t bytes) const {
   loop_.assert_home();
-  return vhost != nullptr && vhost->routes->tables().discarded_queue && bytes < max_bytes_ &&
-         !budget_.is_full && paging_of(loop_).has_spare_room(bytes) &&
+  if (vhost == nullptr) return false;
+  const std::optional<QueueId>& queue = vhost->routes->tables().discarded_queue;
+  return queue && bytes < max_bytes_ && !full_queues_.contains(*queue) &&
+         paging_of(loop_).has_spare_room(bytes) &&
          disk_budget_of(loop_).has_room(queue::store::DiskUse::kOptional, bytes);
 }
 

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,6 +38,8 @@ class DiscardKeeper {
   // 0 turns keeping off.
   void set_max_bytes(std::uint64_t max_bytes);
   std::uint64_t max_bytes() const { return max_bytes_; }
+  // The queues that take no more messages; see DiscardBound.
+  void set_full_queues(const std::set<QueueId>& queues) { full_queues_ = queues; }
   QueueDrains& drains() { return drains_; }
 
   // These three may be called in the middle of a queue's command.
@@ -102,6 +105,7 @@ class DiscardKeeper {
   std::uint64_t waiting_bytes_ = 0;
   std::uint64_t expected_bytes_ = 0;
   std::map<QueueId, std::uint64_t> added_bytes_;  // not yet reported to the bound
+  std::set<QueueId> full_queues_;
   MonotonicMs next_warning_at_ = 0;
   bool has_publisher_ = false;  // copy_for_publisher() was called since the bound last kept up
   bool holds_publishers_ = false;
