@@ -295,11 +295,13 @@ QueueCounts MessageQueue::counts() const {
   QueueCounts counts{parts_.ready.size(),       unacked,       parts_.consumers.size(),
                      parts_.ready.body_bytes(), unacked_bytes, parts_.paged.count(),
                      parts_.dead.size()};
+  counts.dead_bytes = parts_.dead.body_bytes();
   limits_.add_waiting_to(&counts);
   if (const HeldDeaths::Waiting* held = held_.waiting()) [[unlikely]] {
     counts.unacked -= held->count;
     counts.unacked_bytes -= held->body_bytes;
     counts.dead += held->count;
+    counts.dead_bytes += held->body_bytes;
     counts.awaits_disk = held->room == Room::kNoDisk;
     counts.is_forwarding = held->room == Room::kSoon;
   }

@@ -23,6 +23,7 @@ struct QueueCounts {
   std::uint64_t waiting_bytes = 0;
   bool is_forwarding = false;  // Dead letters only wait for their turn to be written.
   bool has_cycle = false;      // A cycle holds back kept dead letters. The queue's owner sets this.
+  std::uint64_t dead_bytes = 0;  // the bodies of `dead`
 };
 
 // Messages that have died, by what became of them (dropped, passed on, kept until they are passed

@@ -467,6 +467,14 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
   loops_.send_to_all(control_loop(), [users, rates = publish_rates_](Loop& loop) {
     connections_of(loop).install(users, *rates);
   });
+  if (ByteLimits limits = follow_byte_limits(byte_limits_, before, in_force);
+      limits != byte_limits_) {
+    byte_limits_ = limits;
+    loops_.send_to_all(control_loop(), [limits = std::move(limits)](Loop& loop) {
+      queues_of(loop).vhost_bytes().install(limits);
+      connections_of(loop).set_byte_limits(limits);
+    });
+  }
   shovels_->follow();
   control_loop().part<ShovelQueues>().follow(before, in_force);
   federation_->follow(in_force, announced_cluster_name_);

@@ -13,6 +13,7 @@
 #include "protocol/base/clock.h"
 #include "server/core/auth/login.h"
 #include "server/core/credentials/credentials.h"
+#include "server/core/queues/vhost_bytes.h"
 #include "server/core/rate_limits/publish_rates.h"
 #include "server/management/statistics/broker_context.h"
 #include "server/runtime/loop/ask.h"
@@ -147,6 +148,7 @@ class Broker {
   config::Configuration configuration_;
   const ConfigurationSource source_;
   const Replication replication_;
+  ByteLimits byte_limits_;
   std::shared_ptr<const PublishRates> publish_rates_ = std::make_shared<PublishRates>();
   Credentials credentials_;
   std::atomic<int> exit_code_{0};

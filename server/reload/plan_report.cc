@@ -46,6 +46,25 @@ class PlanReporter {
     });
   }
 
+  void add_full_vhosts() {
+    std::map<std::string, std::uint64_t> bytes;
+    for (const QueueRow& queue : queues_) {
+      if (!queue.listed.settings.holds_discards)
+        bytes[queue.vhost()] += queue.state.bytes() + queue.state.depth.dead_bytes;
+    }
+    const auto in_force = node_.registry.in_force();
+    for (const config::VhostDefinition& vhost : fresh_.definitions.vhosts) {
+      const auto is_full = [size = bytes[vhost.name]](const config::VhostDefinition* it) {
+        return it != nullptr && it->limits.max_bytes >= 0 &&
+               std::cmp_greater_equal(size, it->limits.max_bytes);
+      };
+      if (is_full(&vhost) && !is_full(in_force->vhosts.get({vhost.name})))
+        report_.add("warning", "vhost '" + vhost.name +
+                                   "' is at its new limit max_bytes, so its publishers will be "
+                                   "blocked");
+    }
+  }
+
   void add_objects() {
     for (const Drift& drift : find_drift(node_, plan_.objects)) {
       if (drift.state == Drift::State::kMissing) report_.add("add", drift.object);
@@ -309,6 +328,7 @@ void report_plan(BrokerContext& node, Shovels& shovels, const FilePlan& plan,
   reporter.add_kept();
   reporter.add_clients();
   reporter.add_losses();
+  reporter.add_full_vhosts();
   reporter.add_remote_backlogs(shovels);
 }
 

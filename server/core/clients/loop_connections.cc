@@ -7,6 +7,7 @@
 #include "server/core/auth/login_policy.h"
 #include "server/core/clients/connection.h"
 #include "server/core/clients/consume/client_consumers.h"
+#include "server/core/clients/publish/vhost_quota.h"
 #include "server/core/queues/discards/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/memory/paging.h"
@@ -202,6 +203,36 @@ void LoopConnections::set_alarm(const std::string& reason) {
   loop_.assert_home();
   alarm_ = reason;
   for (const auto& connection : all()) connection->on_alarm_changed();
+}
+
+void LoopConnections::set_byte_limits(const ByteLimits& limits) {
+  loop_.assert_home();
+  const auto before = std::exchange(quotas_, {});
+  for (const auto& [vhost, limit] : limits) {
+    const auto known = before.find(vhost);
+    const bool is_same = known != before.end() && known->second->limit() == limit;
+    quotas_[vhost] = is_same ? known->second : std::make_shared<VhostQuota>(loop_, vhost, limit);
+  }
+  review_quotas();
+  for (const auto& connection : all()) {
+    const ClientContext& client = connection->client();
+    if (client.vhost() != nullptr &&
+        (before.contains(client.vhost_name()) || quotas_.contains(client.vhost_name())))
+      connection->on_alarm_changed();
+  }
+}
+
+void LoopConnections::review_quotas() {
+  for (const auto& [vhost, quota] : quotas_) quota->review();
+  if (!quotas_.empty()) quota_timer_.run_by(loop_.now() + VhostBytes::kIntervalMs);
+}
+
+void LoopConnections::update_throttle(Connection& connection) const {
+  loop_.assert_home();
+  ClientContext& client = connection.client();
+  const auto quota = client.vhost() == nullptr ? quotas_.end() : quotas_.find(client.vhost_name());
+  client.throttle().set_alarm(!alarm_.empty());
+  client.throttle().set_quota(connection, quota == quotas_.end() ? nullptr : quota->second);
 }
 
 void LoopConnections::close_if(const std::function<bool(const Connection&)>& which,

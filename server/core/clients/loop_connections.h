@@ -17,11 +17,13 @@
 #include "server/core/clients/connection_counters.h"
 #include "server/core/clients/runtime_settings.h"
 #include "server/core/clients/socket/socket_input.h"
+#include "server/core/queues/vhost_bytes.h"
 #include "server/core/rate_limits/publish_account.h"
 
 namespace leveret::server {
 
 class Connection;
+class VhostQuota;
 struct StopTerms;
 
 // The part of a loop that owns its client connections, of all protocols. It passes the messages
@@ -60,6 +62,7 @@ class LoopConnections {
   void install(const Users& users, const PublishRates& rates);
   // Why publishers are blocked; empty: they are not.
   void set_alarm(const std::string& reason);
+  void set_byte_limits(const ByteLimits& limits);
 
   // See Connection::stop_terms().
   void drain_all(std::shared_ptr<const StopTerms> terms) { stop_terms_ = std::move(terms); }
@@ -68,6 +71,8 @@ class LoopConnections {
   // For the connections.
 
   const std::string& alarm() const { return alarm_; }
+  // Gives the connection's PublishThrottle the alarm and the limit max_bytes of its vhost.
+  void update_throttle(Connection& connection) const;
   // For how long the memory alarm has been on, counted in ticks. 0: it is off.
   MonotonicMs memory_alarm_ms() const { return memory_alarm_ms_; }
   const std::shared_ptr<const RuntimeSettings>& settings() const { return settings_; }
@@ -94,6 +99,7 @@ class LoopConnections {
   void on_delivery(const DeliverMail& mail);
   void flush();
   void tick();
+  void review_quotas();
 
   Loop& loop_;
   const std::unique_ptr<ReadBuffer> read_buffer_;
@@ -108,6 +114,8 @@ class LoopConnections {
       connections_;
   std::map<std::pair<std::string, std::string>, std::set<ConnectionId>> by_user_and_vhost_;
   PublishRates rates_;
+  std::map<std::string, std::shared_ptr<VhostQuota>, std::less<>> quotas_;  // by vhost
+  DeadlineTimer quota_timer_{loop_, [this] { review_quotas(); }};
   std::vector<std::shared_ptr<Connection>> gone_;
   std::vector<std::shared_ptr<Connection>> dirty_;
   std::vector<std::shared_ptr<Connection>> flushing_;

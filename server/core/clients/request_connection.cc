@@ -73,7 +73,7 @@ void RequestConnection::add_outcomes(std::int64_t change, bool refused) {
 
 void RequestConnection::on_alarm_changed() {
   loop_->assert_home();
-  client().throttle().set_alarm(!connections_of(*loop_).alarm().empty());
+  connections_of(*loop_).update_throttle(*this);
   if (throttled_publish_) go_on_later();
 }
 

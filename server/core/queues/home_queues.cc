@@ -76,6 +76,7 @@ void HomeQueues::add(const QueueIdentity& identity, const config::QueueSettings&
   const std::size_t index = identity.id.index;
   if (index >= queues_.size()) queues_.resize(index + 1);
   queues_[index] = std::make_unique<QueueHost>(loop_, identity, settings);
+  vhost_bytes_.add(*queues_[index]);
 }
 
 void HomeQueues::remove(const QueueId& id) {
@@ -85,6 +86,7 @@ void HomeQueues::remove(const QueueId& id) {
   host->end_deletion(/*stays=*/false);
   host->report();
   waiting_queues_.forget(id);
+  vhost_bytes_.remove(id);
   queues_[id.index].reset();
 }
 

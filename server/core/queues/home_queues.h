@@ -15,6 +15,7 @@
 #include "server/core/queues/publish/duplicate_confirms.h"
 #include "server/core/queues/publish/under_way.h"
 #include "server/core/queues/queue_host.h"
+#include "server/core/queues/vhost_bytes.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -80,6 +81,7 @@ class HomeQueues {
   ReadErrors& read_errors() { return read_errors_; }
   DeadLetters& dead_letters() { return dead_letters_; }
   WaitingQueues& waiting_queues() { return waiting_queues_; }
+  VhostBytes& vhost_bytes() { return vhost_bytes_; }
   DuplicateConfirms& duplicate_confirms() { return duplicate_confirms_; }
   // The commits of this loop that have chosen their queues, but have not sent the messages yet.
   UnderWay& reserving_commits() { return reserving_commits_; }
@@ -144,6 +146,7 @@ class HomeQueues {
   ReadErrors read_errors_{loop_};
   DeadLetters dead_letters_;
   WaitingQueues waiting_queues_{loop_};
+  VhostBytes vhost_bytes_{loop_};
   DuplicateConfirms duplicate_confirms_{loop_};
   UnderWay reserving_commits_;
   const std::atomic<MonotonicMs>* lease_until_ = nullptr;  // null: there is no cluster

@@ -516,6 +516,10 @@ void QueueHost::execute(queue::Effects& effects) {
     }
   }
   effects.clear();
+  if (reports_change_) [[unlikely]] {
+    reports_change_ = false;
+    queues_of(loop_).vhost_bytes().note_changed(id());
+  }
   schedule_timer();
   if (core_.take_wake_up()) [[unlikely]]
     queues_of(loop_).mark_dirty(*this);

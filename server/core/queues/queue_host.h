@@ -214,6 +214,9 @@ class QueueHost final : public queue::store::StoredQueue {
   bool set_dirty() { return !std::exchange(dirty_, true); }
   void clear_dirty() { dirty_ = false; }
 
+  // The next command of the core calls VhostBytes::note_changed().
+  void report_next_change() { reports_change_ = true; }
+
   // For the classes to which the host delegates.
 
   // Executes the effects of a command of the core, and clears the list.
@@ -255,6 +258,7 @@ class QueueHost final : public queue::store::StoredQueue {
   const char* forced_because_ = nullptr;
   int drains_ = 0;
   bool dirty_ = false;
+  bool reports_change_ = false;
   bool has_durable_publisher_ = false;
   bool has_cycle_ = false;    // why the last kept dead letter has failed
   bool has_expired_ = false;  // x-expires has asked for the deletion

@@ -4,6 +4,33 @@
 #include "protocol/methods.h"
 
 namespace leveret::server {
+namespace {
+
+// REQUIRES: the frame is complete, and has kMethodStartBytes.
+bool prepares_consumer(std::string_view frame) {
+  if (begins_with<protocol::QueueDeclare>(frame)) {
+    // Publishers poll with passive declares. That flag follows a reserved field and the name.
+    constexpr std::size_t kNameAt = kMethodStartBytes + 2;
+    if (frame.size() <= kNameAt) return false;
+    const std::size_t flags_at = kNameAt + 1 + static_cast<std::uint8_t>(frame[kNameAt]);
+    return flags_at < frame.size() && (static_cast<std::uint8_t>(frame[flags_at]) & 1U) == 0;
+  }
+  return begins_with<protocol::ChannelOpen>(frame) || begins_with<protocol::BasicQos>(frame) ||
+         begins_with<protocol::BasicConsume>(frame) || begins_with<protocol::BasicGet>(frame);
+}
+
+}  // namespace
+
+bool find_consumer_method(std::string_view input, std::size_t* offset) {
+  while (input.size() >= *offset + protocol::kFrameOverhead) {
+    const std::size_t size =
+        std::size_t{protocol::load_u32(input.data() + *offset + 3)} + protocol::kFrameOverhead;
+    if (input.size() < *offset + size) break;
+    if (size >= kMethodStartBytes && prepares_consumer(input.substr(*offset, size))) return true;
+    *offset += size;
+  }
+  return false;
+}
 
 PublishThrottle::Verdict admit_frame(PublishThrottle& throttle, std::string_view input,
                                      GateChannel channel) {

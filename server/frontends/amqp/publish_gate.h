@@ -29,4 +29,8 @@ enum class GateChannel : std::uint8_t { kClosed, kReady, kInContent };
 PublishThrottle::Verdict admit_frame(PublishThrottle& throttle, std::string_view input,
                                      GateChannel channel);
 
+// Searches the frames from *offset on for a method with which a client sets up a consumer or gets a
+// message. Leaves *offset at that frame, or else at the first one that is incomplete.
+bool find_consumer_method(std::string_view input, std::size_t* offset);
+
 }  // namespace leveret::server

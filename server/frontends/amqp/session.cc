@@ -114,6 +114,12 @@ bool Session::passes_gate(std::string_view input) {
   return passes_throttle(admit_frame(client().throttle(), input, state));
 }
 
+std::size_t Session::look_ahead(Buffer& input, std::size_t from) {
+  if (find_consumer_method(input.view(), &from))
+    client().throttle().gate()->note_consumer_behind(from);
+  return from;
+}
+
 void Session::check_channel_limit(ChannelId channel) {
   if (!is_open() || !fsm_.running() || fsm_.channel_open(channel) ||
       !client().is_at_channel_limit()) {

@@ -51,6 +51,8 @@ class Session final : public SocketConnection {
 
  private:
   std::string_view handle_input(std::string_view input) override;
+  bool looks_ahead() const override { return client().throttle().looks_for_consumer(); }
+  std::size_t look_ahead(Buffer& input, std::size_t from) override;
   std::size_t missing_bytes(std::string_view rest) const override;
   void on_publish_outcome(const PublishedMail& mail) override;
   void write_collected() override { write_confirms(!handshake_.client_drops_early_confirms()); }

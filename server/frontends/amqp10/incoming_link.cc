@@ -79,6 +79,10 @@ bool IncomingLink::admits(const wire::Transfer& transfer, std::size_t bytes) {
   if (!client().throttle().watches() || !is_attached()) return true;
   if (!publishes_)
     return !transfer.more || connection().admits_promised(bytes, /*begins_message=*/false);
+  // A full vhost takes the messages that had credit, unless the client ignores its credit.
+  if (!is_within_delivery_ && client().throttle().gate() != nullptr &&
+      client().throttle().is_stopped() && connections_of(connection().loop()).alarm().empty())
+    return lowering_ != Lowering::kIgnored || connection().admits_unpromised();
   if (is_within_delivery_ || credit_ > 0)
     return connection().admits_promised(bytes, !is_within_delivery_);
   // begin_delivery() refuses it.

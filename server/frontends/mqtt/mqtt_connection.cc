@@ -88,6 +88,8 @@ std::size_t MqttConnection::look_ahead(Buffer& input, std::size_t from) {
       }
       break;
     }
+    if (frame.type == wire::PacketType::kSubscribe && client().throttle().looks_for_consumer())
+      client().throttle().gate()->note_consumer_behind(from);
     if (frame.type == wire::PacketType::kPingreq && !wire::decode_ping(frame)) {
       wire::write_pingresp(output().buffer());
       touch_output();

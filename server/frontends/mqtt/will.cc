@@ -28,7 +28,7 @@ void WillPublisher::start() {
 
 void WillPublisher::go_on() {
   if (has_published_ || is_paused()) return;
-  client().throttle().set_alarm(!connections_of(loop()).alarm().empty());
+  connections_of(loop()).update_throttle(*this);
   if (client().throttle().admit_message() != PublishThrottle::Verdict::kPass) return;
   access_monitor().load_rights(owner_.vhost);
   publish_if_permitted();

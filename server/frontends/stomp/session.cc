@@ -57,6 +57,19 @@ std::string_view StompSession::handle_input(std::string_view input) {
   return lingers() ? std::string_view() : input;
 }
 
+// A body with the same bytes does no harm, because it gains only the small budget of the gate.
+std::size_t StompSession::look_ahead(Buffer& input, std::size_t from) {
+  const std::string_view all = input.view();
+  for (std::size_t end = all.find('\0', from); end != std::string_view::npos;
+       end = all.find('\0', end + 1)) {
+    from = end;
+    if (!wire::skip_padding(all.substr(end + 1, 64)).starts_with("SUBSCRIBE")) continue;
+    client().throttle().gate()->note_consumer_behind(end);
+    break;
+  }
+  return from;
+}
+
 wire::MaybeError StompSession::note_receipt(const wire::Frame& frame) {
   const auto receipt = frame.find("receipt");
   if (receipt && receipt->size() > wire::kReceiptBytesMax) {

@@ -83,6 +83,8 @@ class StompSession final : public SocketConnection {
 
  private:
   std::string_view handle_input(std::string_view input) override;
+  bool looks_ahead() const override { return client().throttle().looks_for_consumer(); }
+  std::size_t look_ahead(Buffer& input, std::size_t from) override;
   Handled handle_frame(const wire::Frame& frame);
   Handled dispatch(const wire::Frame& frame);
   Handled disconnect();

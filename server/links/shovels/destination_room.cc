@@ -13,6 +13,9 @@ DestinationRoom measure_destination_room(Loop& home, const std::optional<QueueId
   DestinationRoom room{INT64_MAX, INT64_MAX, !connections_of(home).alarm().empty()};
   const QueueHost* host = id ? queues_of(home).find(*id) : nullptr;
   if (host == nullptr) return room;
+  const ByteLimits& limits = queues_of(home).vhost_bytes().limits();
+  if (const auto at = limits.find(host->identity().vhost); at != limits.end())
+    room.has_alarm |= at->second.account->bytes >= at->second.max_bytes;
   const queue::QueueCounts counts = host->counts();
   room.messages = host->settings().max_length.value_or(INT64_MAX) -
                   static_cast<std::int64_t>(counts.ready + counts.dead);

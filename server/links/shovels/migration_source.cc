@@ -109,7 +109,8 @@ std::chrono::seconds MigrationSource::drain_time(std::chrono::seconds usual) con
 }
 
 std::string MigrationSource::obstacle() const {
-  if (room_.has_alarm) return "the destination blocks publishers; check its alarms";
+  if (room_.has_alarm)
+    return "the destination blocks publishers; check its alarms and vhost limits";
   return answers_without_room_ > 5 ? "the destination queue is full; consume from it" : "";
 }
 

@@ -244,7 +244,8 @@ Transfer::Condition Transfer::condition() const {
     return {"terminated", source_is_down ? at_source + "; " + at_destination : at_destination};
   std::string obstacle = outbox_.obstacle();
   if (obstacle.empty()) obstacle = source_.obstacle();
-  if (progress_.blocked) obstacle = "the destination blocks publishers; check its alarms";
+  if (progress_.blocked)
+    obstacle = "the destination blocks publishers; check its alarms and vhost limits";
   if (!obstacle.empty() && !source_is_down) return {"blocked", std::move(obstacle)};
   if (!at_source.empty()) return {"terminated", at_source};
   if (source_link_.client() == nullptr) return {};

@@ -18,6 +18,7 @@
 #include "server/management/diagnosis/queue_diagnosis.h"
 #include "server/management/diagnosis/routing_findings.h"
 #include "server/management/diagnosis/setup_findings.h"
+#include "server/management/diagnosis/vhost_findings.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/management/ui/texts.h"
 
@@ -333,6 +334,7 @@ std::vector<Finding> all_findings(const BrokerContext& node, const Suspects& sta
   const replication::Status status = node.replication_status();
   add_near_limits(all, node, stats.node, status);
   add_peers(all, node, status);
+  add_full_vhost_findings(all, node);
   add_queues(all, stats, history);
   for (const ListedExchange& row : stats.exchanges) add_exchange(all, node, row, history);
   add_losses_of_deleted(all, node, stats);

@@ -158,6 +158,21 @@ void write_object_counts(Exposition& out, const BrokerTotals& stats) {
              static_cast<double>(stats.clients.oldest_unacked_ms) / 1000);
 }
 
+void write_vhost_sizes(Exposition& out, const config::Catalog& catalog, const BrokerTotals& stats) {
+  out.begin("leveret_vhost_message_bytes", "Bodies of the messages in a vhost");
+  for (const auto& [key, vhost] : catalog.vhosts) {
+    const auto sums = stats.vhosts.find(vhost.name);
+    out.sample(Exposition::labels({{"vhost", vhost.name}}),
+               sums == stats.vhosts.end() ? 0 : static_cast<double>(sums->second.message_bytes));
+  }
+  out.begin("leveret_vhost_max_bytes", "Size at which the publishers of a vhost are blocked");
+  for (const auto& [key, vhost] : catalog.vhosts) {
+    if (vhost.limits.max_bytes < 0) continue;
+    out.sample(Exposition::labels({{"vhost", vhost.name}}),
+               static_cast<double>(vhost.limits.max_bytes));
+  }
+}
+
 void write_loop_times(Exposition& out, const std::vector<double>& seconds) {
   out.begin("leveret_loop_cpu_seconds_total", "CPU time of an event loop");
   for (std::size_t i = 0; i < seconds.size(); ++i) {
@@ -211,6 +226,7 @@ HttpResponse answer_metrics(const Management& management, const HttpRequest& req
   if (out.wants("auth_attempt_metrics")) write_logins(out, node, *node.users.get()->services);
   if (out.wants("")) {
     write_object_counts(out, stats);
+    write_vhost_sizes(out, *node.registry.in_force(), stats);
     write_loop_times(out, stats.node.loop_cpu_seconds);
     write_clients_by_protocol(out, node, stats);
     write_message_totals(out, node, stats.node);

@@ -135,7 +135,9 @@ ObjectSums::ObjectSums(BrokerContext& node, const ObjectVisitors& also) {
   };
   visitors.queue = [&](QueueHost& host, const QueueState& state) {
     queues.add(state);
-    add_to_vhost(state, sums_of(host.identity().vhost));
+    VhostSums& sums = sums_of(host.identity().vhost);
+    add_to_vhost(state, sums);
+    sums.message_bytes += message_bytes_of(host);
     if (also.queue) also.queue(host, state);
   };
   visitors.exchange = [&](const ExchangeCounts& exchange) {

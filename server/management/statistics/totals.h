@@ -36,6 +36,7 @@ struct VhostSums {
   std::uint64_t exchanges = 0;
   std::uint64_t queues = 0;
   std::uint64_t consumers = 0;
+  std::uint64_t message_bytes = 0;  // see message_bytes_of()
 };
 
 struct QueueSums {

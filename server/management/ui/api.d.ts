@@ -228,6 +228,10 @@ type Vhost = Declared &
   Counted &
   Depths &
   Texts<'name' | 'description' | 'default_queue_type'> &
-  Flags<'may_enter' | 'may_declare' | 'protected_from_deletion' | 'tracing'> & { tags: string[] };
+  Flags<'may_enter' | 'may_declare' | 'protected_from_deletion' | 'tracing'> & {
+    tags: string[];
+    message_bytes?: number;
+    max_bytes?: number;
+  };
 type Outcome = 'new' | 'changed' | 'same' | 'conflict' | 'refused';
 type ImportReport = Numbers<Outcome> & { objects: { object: string; outcome: Outcome; remark: string }[] };

@@ -282,6 +282,20 @@ def test_an_alarm(start_node, way):
     assert reader.get_soon("q", timeout=60).body == b"gone"
 
 
+@publishers
+def test_a_full_vhost(start_node, way):
+    node = start_node(**users())
+    reader = watch(node)
+    node.api("PUT", "vhost-limits/%2F/max-bytes", {"value": 0})
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(way(node).publish, "t")
+        time.sleep(0.1)
+        early = reader.ready("q")
+        node.api("PUT", "vhost-limits/%2F/max-bytes", {"value": 100})
+    assert early == 0
+    assert reader.get_soon("q", timeout=60).body == b"gone"
+
+
 @consumers
 def test_the_consumer_timeout_and_the_events(start_node, way):
     node = start_node(**users(), event_exchange=True)

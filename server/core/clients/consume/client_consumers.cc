@@ -343,6 +343,7 @@ void ClientConsumers::settle_amended(Kind kind, const Entries& entries,
 // first; see joint_publish.cc.
 void ClientConsumers::note_rejections(Kind kind, const Entries& entries) const {
   if (kind == Kind::kReject) {
+    if (VhostGate* gate = connection_.client().throttle().gate()) gate->note_rejection();
     for (const Entry& entry : entries) {
       if (entry.store_key != 0) connection_.note_pending_rejection(entry.queue.loop);
     }

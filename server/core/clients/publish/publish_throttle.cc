@@ -20,6 +20,16 @@ void PublishThrottle::set_alarm(bool on) {
   review();
 }
 
+void PublishThrottle::set_quota(Connection& connection, const std::shared_ptr<VhostQuota>& quota) {
+  if (!quota) {
+    gate_.reset();
+  } else if (!gate_ || &gate_->quota() != quota.get()) {
+    gate_ = std::make_unique<VhostGate>(connection, quota, gate_ && gate_->is_blocked());
+  }
+  if (gate_) gate_->review(has_published());
+  review();
+}
+
 bool PublishThrottle::set_accounts(PublishAccount* user, PublishAccount* vhost) {
   accounts_ = {user, vhost};
   review();
@@ -27,7 +37,7 @@ bool PublishThrottle::set_accounts(PublishAccount* user, PublishAccount* vhost) 
 }
 
 void PublishThrottle::review() {
-  watches_ = alarm_ || accounts_[0] != nullptr || accounts_[1] != nullptr;
+  watches_ = alarm_ || gate_ || accounts_[0] != nullptr || accounts_[1] != nullptr;
 }
 
 bool PublishThrottle::tick() {
@@ -39,12 +49,12 @@ bool PublishThrottle::tick() {
 PublishThrottle::Verdict PublishThrottle::hold(Verdict verdict) {
   holds_ = true;
   // The client is told of the alarm even if this is its first message.
-  if (alarm_) role_ = std::max(role_, Role::kPublisher);
+  if (is_stopped()) role_ = std::max(role_, Role::kPublisher);
   return verdict;
 }
 
 PublishThrottle::Verdict PublishThrottle::admit_message() {
-  if (alarm_ || slowed_by_ != nullptr) return hold();
+  if (alarm_ || slowed_by_ != nullptr || (gate_ && !gate_->admit())) return hold();
   for (PublishAccount* account : accounts_) {
     if (account == nullptr || account->admit(connection_)) continue;
     slowed_by_ = account;
@@ -66,13 +76,13 @@ PublishThrottle::Verdict PublishThrottle::admit_body_part(std::size_t bytes) {
 }
 
 std::uint64_t PublishThrottle::credit_max(std::uint64_t message_bytes) const {
-  if (alarm_) return 0;
+  if (is_stopped()) return 0;
   // Enough to reach the limit over a slow network, and less than a bucket's burst.
   constexpr std::uint64_t kBatches = 5;
   const auto tokens_of = [](const TokenBucket& bucket) {
     return bucket.batch() == 1 ? 1 : kBatches * static_cast<std::uint64_t>(bucket.batch());
   };
-  std::uint64_t most = UINT64_MAX;
+  std::uint64_t most = gate_ ? gate_->credit_max(message_bytes) : UINT64_MAX;
   for (const PublishAccount* account : accounts_) {
     if (account == nullptr) continue;
     const PublishBuckets buckets = account->buckets();
@@ -85,15 +95,16 @@ std::uint64_t PublishThrottle::credit_max(std::uint64_t message_bytes) const {
 
 void PublishThrottle::charge(std::uint64_t body_bytes) {
   role_ = std::max(role_, Role::kPublisher);
+  if (gate_) gate_->charge(body_bytes);
   for (PublishAccount* account : accounts_) {
     if (account != nullptr) account->charge(body_bytes);
   }
 }
 
 PublishThrottle::Notice PublishThrottle::take_notice() {
-  if (!has_published() || is_blocked() == alarm_) return Notice::kNone;
-  role_ = alarm_ ? Role::kBlocked : Role::kPublisher;
-  return alarm_ ? Notice::kBlocked : Notice::kUnblocked;
+  if (!has_published() || is_blocked() == is_stopped()) return Notice::kNone;
+  role_ = is_stopped() ? Role::kBlocked : Role::kPublisher;
+  return is_blocked() ? Notice::kBlocked : Notice::kUnblocked;
 }
 
 }  // namespace leveret::server

@@ -3,13 +3,16 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 
+#include "server/core/clients/publish/vhost_gate.h"
 #include "server/core/rate_limits/publish_account.h"
 
 namespace leveret::server {
 
-// Decides when one connection may publish, given the alarms and the rate limits of its user and
-// vhost. Messages that were begun before an alarm are finished, but slowly if they are large.
+// Decides when one connection may publish, given the alarms, the size of its vhost, and the rate
+// limits of its user and vhost. Messages that were begun before an alarm are finished, but slowly
+// if they are large.
 //
 // Used on the connection's loop.
 class PublishThrottle {
@@ -24,6 +27,14 @@ class PublishThrottle {
   explicit PublishThrottle(ConnectionId connection) : connection_(connection) {}
 
   void set_alarm(bool on);
+  // Null: the vhost has no limit max_bytes.
+  void set_quota(Connection& connection, const std::shared_ptr<VhostQuota>& quota);
+  // Null if there is no such limit.
+  VhostGate* gate() const { return gate_.get(); }
+  // An alarm or a full vhost blocks this connection's publishes.
+  bool is_stopped() const { return alarm_ || (gate_ && gate_->is_blocked()); }
+  // See VhostGate::note_consumer_behind().
+  bool looks_for_consumer() const { return gate_ && !alarm_ && gate_->wants_look_ahead(); }
   // Null: no rate limit. True: a publish has waited for an earlier account, and may try again.
   bool set_accounts(PublishAccount* user, PublishAccount* vhost);
   // The account that the connection waits for lets it ask again.
@@ -60,7 +71,7 @@ class PublishThrottle {
     if (!watches_ && has_published()) [[likely]]
       return false;
     charge(body_bytes);
-    return alarm_;
+    return alarm_ || is_blocked();
   }
 
   // What the client should be told now. Only publishers are told of alarms, once for each.
@@ -79,6 +90,7 @@ class PublishThrottle {
 
   const ConnectionId connection_;
   std::array<PublishAccount*, 2> accounts_{};
+  std::unique_ptr<VhostGate> gate_;
   const PublishAccount* slowed_by_ = nullptr;
   std::uint64_t times_slowed_ = 0;
   std::int64_t content_taken_ = 0;  // bytes, while an alarm is on

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "server/core/clients/consume/client_consumers.h"
+#include "server/core/clients/publish/vhost_quota.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/memory/paging.h"
@@ -151,7 +152,8 @@ ConnectionState SocketConnection::report_common() {
   state.kind = kind();
   const PublishThrottle& throttle = client().throttle();
   if (throttle.holds() || throttle.slowed_by() != nullptr) state.flow = "flow";
-  if (!connections_of(*loop_).alarm().empty())
+  if (!connections_of(*loop_).alarm().empty() ||
+      (throttle.gate() != nullptr && throttle.gate()->quota().is_full()))
     state.flow = throttle.is_blocked() ? "blocked" : "blocking";
   state.created_at = created_at_;
   state.counts[Count::kReceivedBytes] = received_.bytes;
@@ -278,10 +280,11 @@ bool SocketConnection::passes_throttle(PublishThrottle::Verdict verdict) {
 
 void SocketConnection::on_alarm_changed() {
   loop_->assert_home();
-  const bool alarm = !connections_of(*loop_).alarm().empty();
-  client().throttle().set_alarm(alarm);
+  connections_of(*loop_).update_throttle(*this);
   report_alarm();
-  if (!alarm && is_open() && client().throttle().has_published()) go_on_later();
+  const PublishThrottle& throttle = client().throttle();
+  if (!throttle.is_stopped() && is_open() && (throttle.has_published() || throttle.holds()))
+    go_on_later();
 }
 
 void SocketConnection::report_alarm() {
@@ -290,6 +293,9 @@ void SocketConnection::report_alarm() {
   if (notice == Notice::kNone) return;
   const std::string& reason = connections_of(*loop_).alarm();
   if (notice == Notice::kBlocked) {
+    // The quota logs this, because a vhost at its limit blocks its publishers again and again.
+    if (const VhostGate* gate = client().throttle().gate(); gate != nullptr && reason.empty())
+      return send_blocked(true, gate->quota().reason());
     log_of(LogArea::kConnection)
         .warn("connection {} ({}): publisher blocked, {}", name(), client().user(), reason);
   }
@@ -301,6 +307,7 @@ void SocketConnection::note_fan_out(std::size_t queues) {
   constexpr std::size_t kEntriesAtOnce = 65536;
   constexpr std::size_t kManyQueues = 8;
   if (queues >= kManyQueues) reader_.pace().note_unhurried();
+  if (VhostGate* gate = client().throttle().gate()) gate->charge_copies(queues);
   fanned_out_ += queues;
   // The limit of bytes in flight stops only the next read, and one read can have many entries.
   const std::size_t most = in_flight_bytes_ > kInFlightBytes ? kEntriesAtOnce / 8 : kEntriesAtOnce;
@@ -448,6 +455,10 @@ void SocketConnection::on_tick() {
   if (has_ended()) return;
   if (large_input_ && !large_input_->waits()) review_large_input();
   if (client().throttle().tick()) go_on_later();
+  // A blocked client may have got a delivery, and with it an allowance.
+  if (VhostGate* gate = client().throttle().gate();
+      gate != nullptr && gate->review(client().throttle().has_published()))
+    on_alarm_changed();
   output_.tick();
   // A fleet has many idle connections, and each buffer takes at least 512 bytes.
   if (watchdog_.idle_ms() >= kBuffersKeptMs) {

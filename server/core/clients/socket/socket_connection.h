@@ -62,6 +62,8 @@ class SocketConnection : public Connection {
   std::function<void()> end_and_close_later(const char* reason);
   // The client has closed its side, perhaps behind unread input. This costs a system call.
   bool has_hung_up() const;
+  // The client has sent little more than it was sent, or less.
+  bool mostly_receives() const { return received_.bytes <= sent_.bytes + sent_.bytes / 4; }
   WaitingInput& waiting_input() { return waiting_input_; }
   // Lets the kernel probe a client that has been silent for `idle_s`. The connection is lost if no
   // answer comes within about half of that time.

@@ -40,7 +40,7 @@ void WaitingInput::set_share(std::size_t bytes) {
 
 void WaitingInput::review() {
   if (!connection_.is_open()) return;
-  const bool has_alarm = !connections_of(connection_.loop()).alarm().empty();
+  const bool has_alarm = connection_.client().throttle().is_stopped();
   if (has_alarm && connection_.looks_ahead() && connection_.input_waits()) {
     const std::size_t limit = bytes_read_ahead < kReadAheadBudget ? kReadAheadMax : kReadAheadMin;
     if (!connection_.client_output().replies_wait()) look_ahead(limit);

@@ -43,7 +43,9 @@ HttpResponse list_vhosts(Call& call) {
       if (call.asks("explain"))
         out.field("may_enter", call.may_enter(vhost.name))
             .field("may_declare", may_declare(call, vhost.name));
+      if (vhost.limits.max_bytes >= 0) out.field("max_bytes", vhost.limits.max_bytes);
       if (!with_stats) return;
+      out.field("message_bytes", sums[vhost.name].message_bytes);
       const Trend trend = call.history.of_vhosts({{vhost.name, sums[vhost.name].counts}});
       rates.depths(out, trend);
       rates.bytes(out, trend);

@@ -345,6 +345,8 @@ class Relocation {
       body_bytes += messages.back()->charged_bytes();
     }
     sender_.wait_for_rates(messages.size(), body_bytes);
+    // A move leaves the size of the vhost as it is.
+    if (verb_ == "copy") require_room_in_vhost(call_);
     if (const Alarms::State alarms = alarm_state(call_.node);
         alarms.memory_low || alarms.disk_low) {
       to.problem = "accepts no messages during an alarm";

@@ -16,6 +16,7 @@
 #include "queue/message/message_view.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/messages/amqp10_message.h"
+#include "server/management/statistics/full_vhosts.h"
 
 // Publishes and gets messages with the same checks as an AMQP client.
 
@@ -36,6 +37,9 @@ HttpResponse publish_message(Call& call) {
   const JsonFields& json = call.body();
   for (const char* key : {"properties", "payload", "payload_encoding"}) json.require(key);
   require_no_alarm(call.node);
+  // The login comes first, so that only users of the vhost learn its limit.
+  call.client();
+  require_room_in_vhost(call);
   const PublishResult result =
       call.client().publish({call.exchange("name"), json.name("routing_key"), read_properties(json),
                              read_payload(json), /*mandatory=*/true});
@@ -181,6 +185,18 @@ void require_no_alarm(BrokerContext& node) {
   throw ApiError(
       503, "blocked",
       fmt::format("publishers are blocked: low on {}", alarms.disk_low ? "disk" : "memory"));
+}
+
+void require_room_in_vhost(Call& call) {
+  const config::VhostDefinition* vhost = call.catalog->vhosts.get({call["vhost"]});
+  if (vhost == nullptr || vhost->limits.max_bytes < 0) return;
+  for (const FullVhost& full : find_full_vhosts(call.node)) {
+    if (full.name != vhost->name) continue;
+    throw ApiError(503, "blocked",
+                   fmt::format("publishers are blocked: vhost '{}' has reached its limit "
+                               "max-bytes of {} bytes",
+                               full.name, full.max_bytes));
+  }
 }
 
 Endpoints message_endpoints() {

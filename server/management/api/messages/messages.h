@@ -33,5 +33,7 @@ std::string read_properties(const JsonFields& json);
 
 // Throws 503 while publishers are blocked.
 void require_no_alarm(BrokerContext& node);
+// Throws 503 if the vhost of the request has reached its limit max_bytes.
+void require_room_in_vhost(Call& call);
 
 }  // namespace leveret::server

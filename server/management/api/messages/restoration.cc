@@ -171,6 +171,7 @@ void Restoration::send(std::vector<Copy>* copies) {
   }
   sender_.wait_for_rates(messages, body_bytes);
   require_no_alarm(call_.node);
+  require_room_in_vhost(call_);
   for (const auto& [id, some] : by_queue) send_to(id, some);
 }
 

@@ -580,6 +580,8 @@ Vhost:
   metadata: VhostMetadata
   tracing: boolean
   cluster_state: string{}
+  message_bytes: integer The size of the message bodies that count toward the limit `max-bytes`.
+  max_bytes: integer The limit `max-bytes`. It is absent if there is none.
   recv_oct: metric Received bytes.
   send_oct: metric Sent bytes.
   message_stats: MessageStats
@@ -717,7 +719,7 @@ ImportReport:
 Finding:
   severity: alarm|warning|notice
   trouble: string The code of the problem. The manual's page on monitoring lists the codes.
-  kind: node|queue|exchange|client|shovel|upstream|policy
+  kind: node|vhost|queue|exchange|client|shovel|upstream|policy
   vhost: string
   name: string
   text: string A description for people.

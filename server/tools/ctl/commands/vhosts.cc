@@ -1,5 +1,7 @@
+#include <algorithm>
 #include <cstdint>
 #include <fmt/format.h>
+#include <string>
 #include <utility>
 
 #include "server/tools/ctl/commands/groups.h"
@@ -55,6 +57,14 @@ void list_vhost_limits(const Invocation& call) {
   print_out("{}\n", rows.empty() ? "" : cell_json(rows.front(), "value"));
 }
 
+void list_vhosts(const Invocation& call) {
+  // The broker has to visit all queues for the sizes.
+  const bool needs_stats = std::ranges::any_of(call.words, [](const std::string& word) {
+    return word.find("message_bytes") != std::string::npos;
+  });
+  column_list_handler(needs_stats ? "vhosts" : "vhosts?disable_stats=true")(call);
+}
+
 }  // namespace
 
 CommandGroup vhost_commands() {
@@ -64,9 +74,9 @@ CommandGroup vhost_commands() {
        .description = "Separate the columns with spaces or commas.",
        .example = "list_vhosts name default_queue_type",
        .default_columns = "name",
-       .extra_columns = "description tags tracing default_queue_type",
+       .extra_columns = "description tags tracing default_queue_type message_bytes max_bytes",
        .announcement = "Listing vhosts",
-       .run = column_list_handler("vhosts?disable_stats=true")},
+       .run = list_vhosts},
       {.usage = "add_vhost VHOST",
        .summary = "Create a vhost",
        .description = "Use `set_permissions` to give users access to it.",

@@ -90,6 +90,7 @@ function objectSteps(it) {
   if (it.trouble === 'config_drift' || it.trouble === 'change_held') return false;
   if (it.kind === 'queue') return queueSteps(it);
   if (it.kind === 'node') return nodeStep(it);
+  if (it.kind === 'vhost') return open('step.largest', 'queues', { in: vhost, sort: '-message_bytes' });
   if (it.kind === 'client') return clientStep(it);
   if (it.kind === 'upstream' || it.trouble === 'no_upstream') return open('step.federation', 'federation');
   if (it.kind === 'shovel') return open('step.shovels', 'shovels');

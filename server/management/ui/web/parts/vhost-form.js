@@ -1,10 +1,14 @@
 import { addressOf, goTo } from '../core/address.js';
 import { at, request } from '../core/api.js';
 import { loadSession } from '../core/session.js';
-import { t } from '../core/words.js';
+import { sayBytes, t } from '../core/words.js';
 import { checkField, selectField, textField, withKey } from './fields.js';
 import { blaming, fieldGrid, formDialog } from './forms.js';
 import { requireNew } from './value-fields.js';
+
+/** @param {Vhost} vhost */
+export const vhostSize = ({ message_bytes: size, max_bytes: limit }) =>
+  limit === undefined ? sayBytes(size) : t('vhost.size', { size: sayBytes(size), limit: sayBytes(limit) });
 
 /** @param {Vhost} [vhost] */
 export function editVhost(vhost) {

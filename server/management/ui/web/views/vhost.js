@@ -6,7 +6,7 @@ import { badge, button, facts, fileNote, heading, panel, tabs } from '../parts/b
 import { flowChart } from '../parts/chart.js';
 import { agreed, deleteButton } from '../parts/forms.js';
 import { limitList, permissionTabs } from '../parts/permissions.js';
-import { editVhost } from '../parts/vhost-form.js';
+import { editVhost, vhostSize } from '../parts/vhost-form.js';
 
 /** @param {Vhost} vhost */
 function tracingButton({ name, tracing }) {
@@ -52,6 +52,7 @@ export default async function () {
       facts([
         ['description', vhost.description],
         ['tags', vhost.tags.join(', ')],
+        ['size', vhostSize(vhost)],
         ['vhost.type', vhost.default_queue_type.replace('undefined', 'classic')],
         ['vhost.tracing', yesOrNo(vhost.tracing)],
       ]),
