@@ -45,6 +45,9 @@ struct QueueSettings {
   std::optional<std::int64_t> expires_ms;
   std::optional<std::int64_t> max_length;
   std::optional<std::int64_t> max_length_bytes;
+  // What an operator policy sets, even where the two above are lower. -1: nothing.
+  std::int64_t operator_max_length = -1;
+  std::int64_t operator_max_length_bytes = -1;
   Overflow overflow = Overflow::kDropHead;
   // An x-overflow argument set it: a policy must not replace it on a classic queue.
   bool overflow_declared = false;

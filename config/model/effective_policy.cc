@@ -181,6 +181,11 @@ EffectiveQueue effective_queue(const QueueSettings& from_arguments, AppliedPolic
   result.policy.operator_policies = std::move(operator_policies);
   for (const auto& [key, claims] : claims_on_queue(from_arguments, result.policy)) {
     const Source source = settle(key, claims, &result.settings);
+    if (const auto cap = value_in(claims.operator_policy, key)) {
+      if (key == "max-length") result.settings.operator_max_length = cap->integer().value_or(-1);
+      if (key == "max-length-bytes")
+        result.settings.operator_max_length_bytes = cap->integer().value_or(-1);
+    }
     result.policy.keys.push_back(from(source, key, claims));
   }
   result.policy.keys.shrink_to_fit();

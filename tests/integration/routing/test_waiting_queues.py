@@ -139,6 +139,34 @@ def test_previews_and_purges_mention_them(daemon, fill, limit):
     assert "left 5 delayed messages" in purge.stderr
 
 
+@pytest.mark.parametrize(("cap", "arguments"), [({"max-length": 2}, {}),
+                                                ({"max-length-bytes": 20}, {"x-max-length-bytes": 10})])
+def test_they_count_toward_the_cap_of_an_operator(daemon, connect, cap, arguments):
+    api, channel = Api(daemon), connect(daemon.address).channel()
+    api("PUT", "operator-policies/%2F/cap", {"pattern": "^full$", "definition": cap | {"overflow": "reject-publish"}})
+    channel.exchange("later", "x-delayed-message", arguments={"x-delayed-type": "direct"})
+    for name, own in (("full", arguments), ("free", {})):
+        channel.bind(connect(daemon.address).channel().queue(name, durable=True, arguments=own), "later", name)
+    channel.call("confirm.select")
+    confirmed = []
+
+    def is_accepted(key):
+        body = (b"%d" % len(confirmed)).ljust(10)
+        channel.publish("later", key, body, mandatory=True, headers={"x-delay": 1})
+        accepted = channel.wait("basic.ack", "basic.nack", "basic.return").name == "basic.ack"
+        confirmed.extend([body] * (accepted and key == "full"))
+        return accepted
+
+    eventually(lambda: not is_accepted("full"))
+    assert is_accepted("free")
+    transaction = channel.connection.channel()
+    transaction.call("tx.select")
+    transaction.publish("later", "full", headers={"x-delay": 1})
+    transaction.refused("tx.commit", 406)
+    assert [it.body for it in take(channel, len(confirmed))] == confirmed
+    eventually(lambda: is_accepted("full"))
+
+
 def test_they_go_to_lost_and_found_if_their_queue_is_damaged(daemon, fill):
     fill(numbered(3), REFUSES | {"x-max-length": 0, "note": "doomed"}).await_ready(WAITING, 3)
     daemon.stop()

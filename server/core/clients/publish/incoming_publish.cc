@@ -389,7 +389,7 @@ ErrorResult IncomingPublish::route(RoutedPublish* publish, bool in_transaction) 
   count(queues.size());
   if (!reply_to_.empty() && !queues.empty())
     connection_.recent_requests().note(reply_to_, queues.front());
-  if (queues.empty() && !publish->replied) [[unlikely]] {
+  if (queues.empty() && !publish->replied && !routed_.refused) [[unlikely]] {
     publish->mandatory &= terms_.returns_duplicates || !routed_.duplicate;
     ++counts_[publish->mandatory ? Count::kReturned : Count::kDropped];
     // The default exchange has no events.
@@ -419,14 +419,16 @@ Submitted IncomingPublish::enqueue(RoutedPublish& publish, const Routed& routed,
                                    std::uint64_t seq) {
   const queue::MessageRef& message = publish.message;
   const std::vector<QueueId>* queues = publish.queues;
-  const bool is_routed = !queues->empty() || publish.replied;
+  const bool is_routed = !queues->empty() || publish.replied || routed.refused;
   queue::MessageRef returned;
   if (!is_routed && publish.mandatory) {
     returned = publish.gather ? request_as_sent(*publish.gather, *message) : message;
   } else if (!is_routed && !routed.too_costly && discard_unroutable(*message, routed)) {
     return {keep_unroutable(publish, routed, seq), false};
   }
-  return {give_to_queues(publish, routed, seq), is_routed, std::move(returned)};
+  Submitted result{give_to_queues(publish, routed, seq), is_routed, std::move(returned)};
+  if (routed.refused) refuse_delayed(*connection_.client().vhost(), exchange_, seq, &result);
+  return result;
 }
 
 Published IncomingPublish::hand_out_rare(const RoutedPublish& publish, bool is_routed,

@@ -140,7 +140,8 @@ bool PublishTransaction::pauses_for_deletion(const std::function<void()>& retry)
 
 bool PublishTransaction::is_last_unroutable() const {
   const Pending& last = pending_.back();
-  return last.publish.mandatory && !last.publish.replied && last.queues.empty();
+  return last.publish.mandatory && !last.publish.replied && last.queues.empty() &&
+         !last.routed.refused;
 }
 
 Published PublishTransaction::commit(std::uint64_t seq, ClientConsumers& settlements,
@@ -168,8 +169,9 @@ bool PublishTransaction::move_to(Commit* work, const Callback<queue::MessageRef>
     pending.publish.mandatory &= incoming_.terms().returns_duplicates || !pending.routed.duplicate;
   }
   find_queues_again(&publishes);
-  if (std::ranges::any_of(publishes,
-                          [](const Pending& it) { return it.requires_all && it.has_lost_queue; }))
+  if (std::ranges::any_of(publishes, [](const Pending& it) {
+        return it.routed.refused || (it.requires_all && it.has_lost_queue);
+      }))
     return false;
   work->publishes.reserve(publishes.size());
   for (Pending& pending : publishes) {

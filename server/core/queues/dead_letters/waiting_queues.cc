@@ -7,15 +7,42 @@
 namespace leveret::server {
 namespace {
 
-// Tells the target how many messages wait for it. Returns false if there are none.
-bool announce_waiting(const QueueHost* waiting, QueueHost& target) {
-  const queue::QueueCounts counts = waiting == nullptr ? queue::QueueCounts() : waiting->counts();
-  target.core().limits().set_waiting(counts.ready + counts.dead, counts.ready_bytes,
-                                     counts.awaits_disk);
-  return counts.ready + counts.dead > 0;
+bool is_at_operator_cap(const QueueHost& target) {
+  const auto reaches = [](std::uint64_t amount, std::int64_t cap) {
+    return cap >= 0 && std::cmp_greater_equal(amount, cap);
+  };
+  const queue::QueueCounts counts = target.counts();
+  return counts.waiting > 0 &&
+         (reaches(counts.ready + counts.dead + counts.waiting,
+                  target.settings().operator_max_length) ||
+          reaches(counts.ready_bytes + counts.dead_bytes + counts.waiting_bytes,
+                  target.settings().operator_max_length_bytes));
 }
 
 }  // namespace
+
+bool WaitingQueues::announce(QueueHost& target) {
+  const QueueHost* waiting = find(target.id());
+  const queue::QueueCounts counts = waiting == nullptr ? queue::QueueCounts() : waiting->counts();
+  target.core().limits().set_waiting(counts.ready + counts.dead, counts.ready_bytes,
+                                     counts.awaits_disk);
+  set_capped(target, is_at_operator_cap(target));
+  return counts.ready + counts.dead > 0;
+}
+
+void WaitingQueues::set_capped(const QueueHost& target, bool is_capped) {
+  const auto line = lines_.find(target.id());
+  if (line == lines_.end() || std::exchange(line->second.is_capped, is_capped) == is_capped) return;
+  const auto note = [vhost = target.identity().vhost, id = target.id(), is_capped](Loop& loop) {
+    auto& by_vhost = queues_of(loop).waiting_queues().capped_;
+    if (is_capped) {
+      by_vhost[vhost].insert(id);
+    } else if (by_vhost[vhost].erase(id); by_vhost[vhost].empty()) {
+      by_vhost.erase(vhost);
+    }
+  };
+  for (std::uint16_t i = 0; i < loop_.loops().count(); ++i) loop_.tell(i, Task(note));
+}
 
 QueueHost* WaitingQueues::find(const QueueId& target) const {
   const auto at = lines_.find(target);
@@ -30,8 +57,9 @@ void WaitingQueues::attach(const QueueId& target, std::optional<QueueId> waiting
   if (waiting && queues_of(loop_).find(*waiting) != nullptr) targets_[*waiting] = target;
   QueueHost* host = queues_of(loop_).find(target);
   if (host == nullptr) return;
+  set_capped(*host, false);
   lines_[target] = {.waiting = waiting, .request_at = loop_.now() + kRequestGapMs};
-  if (announce_waiting(find(target), *host)) occupied_.insert(target);
+  if (announce(*host)) occupied_.insert(target);
 }
 
 void WaitingQueues::forget(const QueueId& queue) {
@@ -40,6 +68,7 @@ void WaitingQueues::forget(const QueueId& queue) {
   if (waiting != nullptr && target_intends(waiting->id(), {DiscardReason::kQueueDeleted}))
     expendable_.insert(waiting->id());
   expendable_.erase(queue);
+  set_capped(*queues_of(loop_).find(queue), false);
   lines_.erase(queue);
   occupied_.erase(queue);
   targets_.erase(queue);
@@ -73,7 +102,7 @@ bool WaitingQueues::publish_unwritten(QueueHost& target, const queue::MessageRef
   QueueHost* waiting = must_wait ? find(target.id()) : nullptr;
   if (waiting == nullptr) return target.publish_unwritten(message, /*past_limits=*/true);
   const bool accepted = waiting->publish_held_unwritten(message);
-  announce_waiting(waiting, target);
+  announce(target);
   if (occupied_.insert(target.id()).second) is_due_ = true;
   return accepted;
 }
@@ -88,7 +117,7 @@ void WaitingQueues::admit_all() {
     QueueHost& target = *queues_of(loop_).find(*at);
     QueueHost* waiting = find(*at);
     if (waiting != nullptr) admit_batch(lines_.at(*at), *waiting, target);
-    at = announce_waiting(waiting, target) ? std::next(at) : occupied_.erase(at);
+    at = announce(target) ? std::next(at) : occupied_.erase(at);
   }
 }
 

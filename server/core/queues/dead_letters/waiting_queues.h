@@ -30,6 +30,9 @@ struct QueueIdentity;
 // It is paged, recovered and replicated like any queue. Its messages move to the target as dead
 // letters do, with one record, but unchanged.
 //
+// They count toward the length limits of an operator policy. While a target is at such a cap, all
+// loops refuse new delayed messages for it.
+//
 // Home loop: the one given.
 class WaitingQueues {
  public:
@@ -61,6 +64,12 @@ class WaitingQueues {
   // could be created, the message exceeds the target's limit.
   bool publish_unwritten(QueueHost& target, const queue::MessageRef& message);
 
+  // The queues of the vhost, on any loop, that are at an operator's cap. Null: there are none.
+  const std::set<QueueId>* capped_in(const std::string& vhost) const {
+    const auto at = capped_.find(vhost);
+    return at == capped_.end() ? nullptr : &at->second;
+  }
+
   // Moves messages into the targets that have room. Call it after the deliveries of an iteration.
   void admit() {
     if (is_due_ || !occupied_.empty()) admit_all();
@@ -74,12 +83,16 @@ class WaitingQueues {
     bool is_requested = false;
     MonotonicMs request_at = 0;  // after a failure, no request is made before this time
     bool is_moving = false;      // the last batch is not durable yet
+    bool is_capped = false;
     // The body size of the first message, so that it may be paged out while it waits; 0: unknown.
     std::uint64_t first_bytes = 0;
   };
 
   // Null if the target has no waiting queue.
   QueueHost* find(const QueueId& target) const;
+  // Tells the target how many messages wait for it. Returns false if there are none.
+  bool announce(QueueHost& target);
+  void set_capped(const QueueHost& target, bool is_capped);
   void admit_all();
   void admit_batch(Line& line, QueueHost& waiting, QueueHost& target);
   // Returns the memory of the moved message, or 0 if none can move now.
@@ -91,6 +104,7 @@ class WaitingQueues {
   std::map<QueueId, QueueId> targets_;  // by waiting queue
   std::set<QueueId> occupied_;          // targets for which messages wait
   std::set<QueueId> expendable_;        // waiting queues whose deleted target intended that loss
+  std::map<std::string, std::set<QueueId>> capped_;  // by vhost
   std::vector<std::function<void()>> deferred_;
   std::set<QueueId> deferred_targets_;
   bool has_answer_ = false;  // since the deferred messages were last tried

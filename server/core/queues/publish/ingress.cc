@@ -1,6 +1,7 @@
 #include "server/core/queues/publish/ingress.h"
 
 #include <algorithm>
+#include <set>
 
 #include "exchange/content/recipient.h"
 #include "exchange/content/router_counters.h"
@@ -9,7 +10,10 @@
 #include "exchange/types/routing_slip.h"
 #include "queue/message/message_editor.h"
 #include "server/core/queues/dead_letters/death_history.h"
+#include "server/core/queues/discards/discards.h"
+#include "server/core/queues/home_queues.h"
 #include "server/core/queues/inspection/tail.h"
+#include "server/core/queues/publish/publishing.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -53,10 +57,22 @@ exchange::RouteOutcome run_router(Loop& loop, const VhostView& vhost,
 // A client is told now what would go wrong when the delay is over.
 void probe_after_delay(Loop& loop, const VhostView& vhost, exchange::RouteRequest request,
                        std::vector<QueueId>* queues, Routed* routed) {
+  const exchange::RouteTables& tables = vhost.routes->tables();
+  const std::set<QueueId>* capped = queues_of(loop).waiting_queues().capped_in(vhost.name);
+  if (!request.mandatory && tables.routers + tables.extra_rules == 0 && capped == nullptr) return;
   request.ignore_delay = request.probe = true;
   std::vector<QueueId> later;
   run_router(loop, vhost, request, &later, routed);
   if (request.mandatory && later.empty()) queues->clear();
+  if (capped == nullptr ||
+      std::ranges::none_of(later, [capped](const QueueId& id) { return capped->contains(id); }))
+    return;
+  // The queues that get the message without a delay are in both lists, and the delay queues are
+  // not.
+  std::ranges::sort(later);
+  std::erase_if(*queues, [&](const QueueId& id) { return !std::ranges::binary_search(later, id); });
+  if (request.require_all) queues->clear();
+  routed->refused = true;
 }
 
 // Returns the queues of a dead letter, sorted, if all of them would be cycles. Otherwise nothing.
@@ -201,9 +217,7 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   }
 
   const exchange::RouteTables& tables = vhost.routes->tables();
-  if (source == kClient && routed.delayed &&
-      (request.mandatory || tables.routers + tables.extra_rules > 0))
-    probe_after_delay(loop, vhost, request, queues, &routed);
+  if (source == kClient && routed.delayed) probe_after_delay(loop, vhost, request, queues, &routed);
   // A control queue would refuse the broker's message, and the refusal would come back here.
   if (source == kBroker)
     std::erase_if(*queues, [&tables](const QueueId& id) { return tables.is_control_queue(id); });
@@ -211,6 +225,17 @@ Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
   if (has_slips && !queues->empty())
     routed.slip_change = slip_change_after(vhost, source, request, outcome);
   return routed;
+}
+
+void refuse_delayed(const VhostView& vhost, std::string_view exchange, std::uint64_t seq,
+                    Published* result) {
+  result->refused = true;
+  if (seq != 0) return;
+  discard(vhost, exchange,
+          {.reason = DiscardReason::kOverflow,
+           .because = "the queue that would get them after their delay was full, and the "
+                      "publisher does not use confirms",
+           .can_be_kept = false});
 }
 
 }  // namespace leveret::server

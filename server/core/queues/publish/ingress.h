@@ -13,6 +13,8 @@
 // Every message enters routing through route_message().
 namespace leveret::server {
 
+struct Published;
+
 enum class MessageSource : std::uint8_t {
   kClient,
   kClientAgain,  // a client's message that was routed and counted before
@@ -43,7 +45,7 @@ struct Routed {
     histories.clear();
     rule_work = 0;
     read_problem = exchange::ReadProblem::kNone;
-    too_costly = delayed = to_control_queue = filtered = duplicate = false;
+    too_costly = delayed = to_control_queue = filtered = duplicate = refused = false;
   }
 
   exchange::SlipChange slip_change = exchange::SlipChange::kNone;
@@ -59,6 +61,8 @@ struct Routed {
   exchange::ReadProblem read_problem = exchange::ReadProblem::kNone;
   bool filtered = false;   // see is_filtered()
   bool duplicate = false;  // a deduplicating exchange has left the message out
+  // It is not delayed, because it would then go to a queue at its operator's cap.
+  bool refused = false;
   // Null unless the message has met a deduplicating exchange. The publishing code passes
   // them on. If they are dropped instead, the exchange does not remember the message.
   std::shared_ptr<exchange::DeduplicationClaims> claims;
@@ -72,5 +76,9 @@ exchange::RouteRequest route_request_of(const queue::Message& message, std::stri
 // is a probe, the events of the route are counted. Not for the control loop.
 Routed route_message(Loop& loop, const VhostView& vhost, MessageSource source,
                      exchange::RouteRequest request, std::vector<QueueId>* queues);
+
+// Completes the result of a message with Routed::refused. `seq`: as in publish_to_queues().
+[[gnu::cold]] void refuse_delayed(const VhostView& vhost, std::string_view exchange,
+                                  std::uint64_t seq, Published* result);
 
 }  // namespace leveret::server
