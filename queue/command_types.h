@@ -43,6 +43,8 @@ struct Got {
   std::uint64_t ready_left = 0;
   bool appended = false;
   bool withheld = false;  // its header does not fit frame_max: it stays first in the queue
+  std::uint16_t plain_returns = 0;
+  MonotonicMs published_at = 0;
 };
 
 // Where the next QueueView::look() continues.

@@ -264,6 +264,8 @@ std::optional<Got> MessageQueue::get(bool no_ack, MonotonicMs now, Effects* effe
   Entry entry = parts_.selection ? parts_.selection->take(found, now) : parts_.ready.pop_front();
   Got got{entry.seq,           std::move(message), entry.redelivered, entry.delivery_count,
           parts_.ready.size(), entry.appended};
+  got.plain_returns = entry.plain_returns;
+  got.published_at = entry.published_at;
   if (entry.appended) parts_.mark.note_delivered(entry.seq.value);
   if (no_ack) {
     departures_.acknowledge(entry, effects);

@@ -132,6 +132,10 @@ class MessageQueue {
                const Amendment* amendment = nullptr);
   // Back to its place, without a count or a delay.
   void undeliver(MessageSeq seq, bool marks_redelivered = false);
+  // For messages that were delivered without an ack, and that their client did not get. They
+  // return to their places, without a count or a delay. Returns how many are appended again. Those
+  // records must follow the settlements of the deliveries. On a full disk they stay in memory only.
+  std::uint64_t take_back(std::span<const Entry> unsent, MonotonicMs now, Effects* effects);
   // basic.reject or nack without requeue: dead-lettered or dropped.
   void reject(MessageSeq seq, Effects* effects, const Amendment* amendment = nullptr);
 

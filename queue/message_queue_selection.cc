@@ -18,6 +18,33 @@ void MessageQueue::count_unlimited_return(const Entry& entry, MonotonicMs now) {
   parts_.selection->give_way(entry, now);
 }
 
+std::uint64_t MessageQueue::take_back(std::span<const Entry> unsent, MonotonicMs now,
+                                      Effects* effects) {
+  std::uint64_t appended = 0;
+  for (Entry entry : unsent) {
+    departures_.count_taken_back();
+    entry.expires_at = expiry(parts_.settings, *entry.message, entry.published_at);
+    // Paging has not waited for this message as it does for an unacked one, so older messages may
+    // have moved to a page. Only a selection can deliver an entry that lies behind those.
+    const std::size_t level = parts_.ready.level_of(*entry.message);
+    const Page* first_page = parts_.paged.page_reaching(level, 0);
+    if (!parts_.ready.precedes_head(level, entry.seq) ||
+        (first_page != nullptr && first_page->alive.first() <= entry.seq.value))
+      parts_.start_selection(now);
+    entry.appended =
+        stores(*entry.message) && parts_.budget.claim_rewrite(*entry.message, /*frees_file=*/false);
+    if (entry.appended) {
+      parts_.paged.append_again(entry, effects);
+      ++appended;
+    }
+    put_back(std::move(entry));
+  }
+  // The groups have forgotten these messages.
+  if (parts_.selection && parts_.settings.group_by)
+    parts_.selection->regroup(parts_.unacked_in_groups());
+  return appended;
+}
+
 bool MessageQueue::resume_chosen_wait(const Entry& entry, MonotonicMs now) {
   if (parts_.selection || !parts_.mark.maybe_delivered_before_start(entry.seq.value) ||
       parts_.settings.type == config::QueueType::kStream ||

@@ -155,13 +155,15 @@ void Broker::close_connections() {
   closes_connections_ = true;
   if (in_cluster())
     loops_.send_to_all(control_loop(), [](Loop& loop) { queues_of(loop).freeze(); });
-  drain_->close(hands_over_ ? kHandoverCloseAnswerMs : kCloseAnswerMs, [this] {
+  const auto closed = [this] {
     shut_down_in_order_ = true;
     if (replication_.on_closed) replication_.on_closed();
     if (!in_cluster() || exit_code_ != 0) return finish_stop();
     keep_transient_messages(control_loop(), handover_limit_bytes(),
                             [this](Loop&) { finish_stop(); });
-  });
+  };
+  drain_->close(hands_over_ ? kHandoverCloseAnswerMs : kCloseAnswerMs,
+                [this, closed] { drain_->requeue_unsent(closed); });
 }
 
 void Broker::finish_stop() {

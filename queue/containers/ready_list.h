@@ -31,6 +31,9 @@ class ReadyList {
   void push(Entry entry);
   // Back to its place.
   void put_back(Entry entry);
+  bool precedes_head(std::size_t level, MessageSeq seq) const {
+    return levels_[level].head.empty() || seq < levels_[level].head[0].seq;
+  }
   bool empty() const { return count_ == 0; }
   // With those in pages.
   std::uint64_t size() const { return count_; }

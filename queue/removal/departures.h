@@ -52,6 +52,7 @@ class Departures {
     balance_.acknowledged -= messages;
     balance_.discarded += messages;
   }
+  void count_taken_back() { --balance_.acknowledged; }
   void count_relayed() { ++balance_.acknowledged; }
   // Each seq counts as one message that has entered. This corrects that figure, modulo 2^64.
   void count_entered(std::uint64_t messages) { balance_.entered += messages; }

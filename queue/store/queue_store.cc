@@ -116,6 +116,12 @@ void QueueStore::settle(Key key, const Effect& effect) {
   }
 }
 
+void QueueStore::close_settles() {
+  if (settles_.empty()) return;
+  batch_.add_settles(settles_);
+  settles_.clear();
+}
+
 void QueueStore::mark(Key key, const Effect& effect) {
   if (!is_durable(key)) return;
   batch_.add_mark({key, effect.seq.value});
@@ -260,10 +266,7 @@ std::optional<JournalPosition> QueueStore::write_turn() {
     batch_.add_settles(settles_ahead_, RecordType::kSettleAhead);
     settles_ahead_.clear();
   }
-  if (!settles_.empty()) {
-    batch_.add_settles(settles_);
-    settles_.clear();
-  }
+  close_settles();
   if (!batch_.empty()) {
     const Journal::Appended appended = parts_.journal->append(batch_);
     if (appended.outcome != Journal::Outcome::kWritten) return std::nullopt;

@@ -60,6 +60,9 @@ class QueueStore {
   void settle(Key key, const Effect& effect);
   // A message of another loop's queue, of which that loop will be told, too.
   void settle_elsewhere(Key key, MessageSeq seq) { add_run(key, seq.value, 1, &settles_ahead_); }
+  // Settlements are written behind the messages of their turn. This puts those so far before the
+  // messages that are still to come.
+  void close_settles();
   void mark(Key key, const Effect& effect);
   void page_out(Key key, PageNumber page) { pages_.page_out(key, page); }
   void page_in(Key key, PageNumber page, const OnReadOutcome& then,

@@ -34,6 +34,12 @@ void ClientDrain::close(MonotonicMs limit_ms, Then then) {
   begin(Stage::kClose, limit_ms, std::move(then));
 }
 
+// The idle polls take longer than the mail to the queues.
+void ClientDrain::requeue_unsent(Then then) {
+  constexpr MonotonicMs kLimitMs = 1000;
+  begin(Stage::kUnsent, kLimitMs, std::move(then));
+}
+
 void ClientDrain::enter(Stage stage) {
   const StopTerms terms{stage != Stage::kJobs, handover_bytes_, !follower_};
   question_ = {stage, std::make_shared<StopTerms>(terms), {}, {}};
@@ -128,6 +134,7 @@ void ClientDrain::take(const Work& work) {
 
 void ClientDrain::review(Connection& connection, const Question& question, Work* work) {
   const Stage stage = question.stage;
+  if (stage == Stage::kUnsent) return connection.end_if_unsent();
   if (stage >= Stage::kClose) {
     if (stage == Stage::kClose) connection.interrupt(shutdown_error());
     if (!connection.has_ended() && connection.phase() != ConnectionPhase::kClosed) ++work->left;

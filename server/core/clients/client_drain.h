@@ -36,9 +36,12 @@ class ClientDrain : public std::enable_shared_from_this<ClientDrain> {
   void finish_publishes(Then then);
   // Closes the connections, and waits for at most `limit_ms` until the clients have answered.
   void close(MonotonicMs limit_ms, Then then);
+  // After close(), if the broker is about to stop: ends the connections whose sockets have not
+  // taken all messages without acks, and waits until those are back in their queues.
+  void requeue_unsent(Then then);
 
  private:
-  enum class Stage : std::uint8_t { kJobs, kLastJobs, kPublishes, kClose, kAnswers };
+  enum class Stage : std::uint8_t { kJobs, kLastJobs, kPublishes, kClose, kAnswers, kUnsent };
   // What the clients of one loop, or of all, have not finished.
   struct Work;
   // What each loop is told at a poll.

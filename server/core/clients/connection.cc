@@ -81,7 +81,6 @@ Connection::LoopSet Connection::enter_phase(Phase phase) {
         {loop_->now(), client_.vhost_name(), client_.user(),
          client_label(client_.client_name(), client_.user(), peer())});
   }
-  note_unsent();
   release_messages(&loops);
   if (is_forced_out())
     send_to_control(*loop_, [id = id_](Control& control) { note_forced_close(control, id); });

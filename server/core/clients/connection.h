@@ -154,6 +154,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   virtual void mark_output() {}
   // Output from before mark_output() that has not reached the peer. This costs a system call.
   virtual std::uint64_t undelivered_bytes() const { return 0; }
+  // Ends the connection if its output still has messages that need no ack, which requeues them.
+  virtual void end_if_unsent() {}
 
   // What queues and other connections send.
 
@@ -252,8 +254,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   virtual void go_on() = 0;
   // Ends the connection if the client has closed its side, although input is left.
   virtual void end_if_hung_up() {}
-  // Comes before release_messages(), while the consumers still exist.
-  virtual void note_unsent() {}
   // The connection is no longer open: cancels its consumers and requeues its unacknowledged
   // messages. Adds the loops that it has sent something to.
   virtual void release_messages(LoopSet* loops) = 0;

@@ -8,6 +8,7 @@
 #include "server/core/clients/connection.h"
 #include "server/core/clients/consume/client_consumers.h"
 #include "server/core/clients/publish/vhost_quota.h"
+#include "server/core/queues/delivery/auto_ack.h"
 #include "server/core/queues/discards/discards.h"
 #include "server/core/queues/home_queues.h"
 #include "server/core/queues/memory/paging.h"
@@ -82,8 +83,11 @@ void LoopConnections::take_mail() {
 void LoopConnections::on_delivery(const DeliverMail& mail) {
   Connection* connection = find(mail.to.connection);
   if (connection != nullptr && connection->on_delivery(mail)) return;
-  if (mail.no_ack) return discard_delivery(loop_, mail.queue, kConsumerHasLeft);
-  loop_.send(mail.queue.loop, SettleMail{SettleKind::kNeverSent, mail.queue, {mail.seq}});
+  if (mail.no_ack) {
+    give_back(loop_, {auto_acked(mail.queue, mail)});
+  } else {
+    loop_.send(mail.queue.loop, SettleMail{SettleKind::kNeverSent, mail.queue, {mail.seq}});
+  }
   // The consumer may still exist, and only have had no room for the message.
   loop_.send(mail.queue.loop,
              CreditMail{mail.queue, mail.queue_consumer, mail.message->footprint()});

@@ -235,7 +235,7 @@ bool QueueHost::relay(const protocol::WholePublish& publish) {
   loop_.assert_home();
   const auto* link = static_cast<const ConsumerLink*>(core_.relay_target());
   if (link == nullptr || link->local == nullptr) return false;
-  const Receiver::Taken taken = link->local->relay(publish);
+  const Receiver::Taken taken = link->local->relay(publish, MessageSeq(core_.last_seq() + 1));
   if (taken == Receiver::Taken::kNo) return false;
   core_.relayed();
   statistics_.set_delivered_at(loop_.now());

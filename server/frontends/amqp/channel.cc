@@ -73,38 +73,45 @@ std::string Channel::new_consumer_tag() {
   return random_name("amq.ctag-");
 }
 
+template <typename Delivery>
+void Channel::deliver(const ChannelConsumer& consumer, const Delivery& delivery,
+                      std::uint64_t store_key) {
+  session_.loop().assert_home();
+  const std::uint64_t tag =
+      consumers_.record({0, consumer.queue, delivery.seq, consumer.key, store_key},
+                        consumer.terms.no_ack, delivery.redelivered);
+  const std::size_t size_before = session_.output().size();
+  write_message_frames(session_.output(), session_.frame_max(), id_, delivery.message,
+                       DeliverStart{consumer.tag, tag, delivery.redelivered});
+  if (consumer.terms.no_ack) {
+    session_.unsent().add(auto_acked(consumer.queue, delivery));
+  } else {
+    last_served_ = consumer.key;
+    ++consumer_unacked_;
+    if (global_prefetch_ != 0) update_global_pause();
+  }
+  session_.note_delivery(size_before);
+}
+
 Receiver::Taken ChannelConsumer::deliver(const queue::Effect& delivery) {
   Session& session = channel->session();
   if (delivery.appended) session.note_reliance();
-  channel->deliver(*this, delivery.message, delivery.seq, delivery.redelivered, 0);
+  channel->deliver(*this, delivery, 0);
   return session.after_delivery(queue, delivery.consumer);
 }
 
-Receiver::Taken ChannelConsumer::relay(const protocol::WholePublish& publish) {
+// As a call, write_relayed_frames() would cost the fast path four percent.
+[[gnu::flatten]] Receiver::Taken ChannelConsumer::relay(const protocol::WholePublish& publish,
+                                                        MessageSeq seq) {
   Session& session = channel->session();
   if (!may_relay_frames(publish, session.frame_max())) return Taken::kNo;
   const std::size_t size_before = session.output().size();
   write_relayed_frames(
       session.output(), channel->id(), publish,
       DeliverStart{tag, channel->consumers().record({}, /*no_ack=*/true, false), false});
+  session.unsent().add_relayed(size_before, queue, seq, session.loop());
   session.note_delivery(size_before);
   return session.after_delivery(queue, id);
-}
-
-void Channel::deliver(const ChannelConsumer& consumer, const queue::MessageRef& message,
-                      MessageSeq seq, bool redelivered, std::uint64_t store_key) {
-  session_.loop().assert_home();
-  const std::uint64_t tag = consumers_.record({0, consumer.queue, seq, consumer.key, store_key},
-                                              consumer.terms.no_ack, redelivered);
-  const std::size_t size_before = session_.output().size();
-  write_message_frames(session_.output(), session_.frame_max(), id_, message,
-                       DeliverStart{consumer.tag, tag, redelivered});
-  if (!consumer.terms.no_ack) {
-    last_served_ = consumer.key;
-    ++consumer_unacked_;
-    if (global_prefetch_ != 0) update_global_pause();
-  }
-  session_.note_delivery(size_before);
 }
 
 bool ChannelConsumer::take(const DeliverMail& mail) {
@@ -120,7 +127,7 @@ bool Channel::on_remote_delivery(ChannelConsumer& consumer, const DeliverMail& m
       return false;
     }
   }
-  deliver(consumer, mail.message, mail.seq, mail.redelivered, mail.store_key);
+  deliver(consumer, mail, mail.store_key);
   return true;
 }
 
@@ -220,6 +227,7 @@ bool Channel::on_direct_reply(const queue::MessageRef& message) {
   const std::size_t size_before = session_.output().size();
   write_message_frames(session_.output(), session_.frame_max(), id_, fitted,
                        DeliverStart{reply_tag_, consumers_.next_tag(), false});
+  session_.unsent().add_reply();
   session_.note_reply(size_before);
   return true;
 }

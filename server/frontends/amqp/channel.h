@@ -27,7 +27,7 @@ class Session;
 // A consumer with what its channel keeps of it.
 struct ChannelConsumer final : ClientConsumer {
   Taken deliver(const queue::Effect& delivery) override;
-  Taken relay(const protocol::WholePublish& publish) override;
+  Taken relay(const protocol::WholePublish& publish, MessageSeq seq) override;
   bool take(const DeliverMail& mail) override;
 
   Channel* channel = nullptr;
@@ -58,9 +58,9 @@ class Channel {
 
   void on_method(std::uint16_t class_id, std::uint16_t method_id, std::string_view args);
 
-  // Writes a delivery. `store_key`: see UnackedDeliveries::Entry.
-  void deliver(const ChannelConsumer& consumer, const queue::MessageRef& message, MessageSeq seq,
-               bool redelivered, std::uint64_t store_key);
+  // Writes a queue::Effect or a DeliverMail. `store_key`: see UnackedDeliveries::Entry.
+  template <typename Delivery>
+  void deliver(const ChannelConsumer& consumer, const Delivery& delivery, std::uint64_t store_key);
   // A delivery from another loop. False: it has to go back.
   bool on_remote_delivery(ChannelConsumer& consumer, const DeliverMail& mail);
   void on_consumer_cancelled(ConsumerKey key);

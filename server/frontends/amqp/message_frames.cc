@@ -6,6 +6,8 @@
 #include "protocol/frame.h"
 #include "protocol/limits.h"
 #include "protocol/methods.h"
+#include "protocol/properties.h"
+#include "queue/message/expiration.h"
 
 namespace leveret::server {
 namespace {
@@ -15,10 +17,12 @@ using protocol::store_u16;
 using protocol::store_u32;
 using protocol::store_u64;
 
+constexpr std::size_t kDeliverIdBytes = 4;
+constexpr std::size_t kTagAndFlagBytes = 8 + 1;
+
 // Of the method frame without exchange, routing key and frame end, which follow.
 std::size_t start_bytes(const DeliverStart& start) {
-  constexpr std::size_t kMethodIdBytes = 4;
-  return kFrameHeaderBytes + kMethodIdBytes + 1 + start.consumer_tag.size() + 8 + 1;
+  return kFrameHeaderBytes + kDeliverIdBytes + 1 + start.consumer_tag.size() + kTagAndFlagBytes;
 }
 
 // `names_and_end`: bytes that follow in the frame, its end included.
@@ -97,6 +101,36 @@ void write_relayed_frames(OutputQueue& output, ChannelId channel,
   store_u16(at + 1, channel.value);
   if (!publish.body.empty()) store_u16(at + publish.header_size + 1, channel.value);
   out.commit(bytes);
+}
+
+queue::MessageRef read_relayed_frames(std::string_view* frames) {
+  const auto next_payload = [frames] {
+    const std::string_view payload =
+        frames->substr(kFrameHeaderBytes, protocol::load_u32(frames->data() + 3));
+    frames->remove_prefix(payload.size() + protocol::kFrameOverhead);
+    return payload;
+  };
+  std::string_view method = next_payload().substr(kDeliverIdBytes);
+  const auto next_string = [&method] {
+    const std::string_view text = method.substr(1, static_cast<std::uint8_t>(method.front()));
+    method.remove_prefix(1 + text.size());
+    return text;
+  };
+  next_string();
+  method.remove_prefix(kTagAndFlagBytes);
+  queue::Message::Parts parts;
+  parts.exchange = next_string();
+  parts.routing_key = next_string();
+  const std::string_view header = next_payload();
+  parts.properties = header.substr(protocol::kContentHeaderFixedBytes);
+  // The properties have passed IncomingPublish::check().
+  protocol::BasicProperties properties;
+  protocol::parse_properties(parts.properties, &properties);
+  parts.persistent = properties.delivery_mode == 2;
+  parts.priority = properties.priority.value_or(0);
+  if (properties.expiration) queue::parse_expiration(*properties.expiration, &parts.expiration_ms);
+  const bool has_body = protocol::load_u64(header.data() + 4) > 0;
+  return queue::Message::create(parts, has_body ? next_payload() : std::string_view());
 }
 
 void write_content_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,

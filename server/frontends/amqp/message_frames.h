@@ -33,6 +33,10 @@ inline bool may_relay_frames(const protocol::WholePublish& publish, std::uint32_
          std::max(publish.body.size(), publish.header_size) <= frame_max - protocol::kFrameOverhead;
 }
 
+// Undoes write_relayed_frames() for the delivery at the start of *frames, and removes it from
+// there.
+queue::MessageRef read_relayed_frames(std::string_view* frames);
+
 // Header and body frames alone, behind basic.get-ok or basic.return.
 void write_content_frames(OutputQueue& output, std::uint32_t frame_max, ChannelId channel,
                           const queue::MessageRef& message);

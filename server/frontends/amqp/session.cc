@@ -8,6 +8,7 @@
 #include "protocol/whole_publish.h"
 #include "server/core/auth/token.h"
 #include "server/frontends/amqp/channel.h"
+#include "server/frontends/amqp/message_frames.h"
 #include "server/frontends/amqp/publish_gate.h"
 #include "server/frontends/amqp10/shared_port.h"
 #include "server/runtime/process/log_area.h"
@@ -378,29 +379,8 @@ Channel* find_channel(const Loop& loop, const ChannelAddress& address) {
   return session == nullptr ? nullptr : session->channels().find(address);
 }
 
-Session::Unsent Session::find_unsent(std::string_view output) {
-  // A frame begins with its type, channel and size. The ids of basic.deliver and the tag follow.
-  constexpr std::size_t kHeader = 7;
-  constexpr std::string_view kDeliver("\0\x3c\0\x3c", 4);
-  constexpr std::size_t kTag = kHeader + kDeliver.size() + 1;
-  Unsent unsent;
-  std::size_t at = output.find(kDeliver, kHeader);
-  unsent.is_cut = at != kHeader;
-  for (; at != std::string_view::npos; at = output.find(kDeliver, at + 1)) {
-    const std::string_view frame = output.substr(at - kHeader);
-    const auto byte = [frame](std::size_t i) { return static_cast<std::uint8_t>(frame[i]); };
-    if (frame.size() <= kTag || byte(0) != 1) continue;
-    Channel* channel =
-        channels_.find(ChannelId(static_cast<std::uint16_t>(byte(1) << 8 | byte(2))));
-    if (channel == nullptr) continue;
-    const std::string_view tag = frame.substr(kTag, byte(kTag - 1));
-    if (const ClientConsumer* consumer = channel->consumers().find(tag)) {
-      if (consumer->terms.no_ack) unsent.deliveries.push_back(consumer->queue);
-    } else if (channel->has_reply_consumer() && tag == channel->reply_consumer_tag()) {
-      ++unsent.replies;
-    }
-  }
-  return unsent;
+queue::MessageRef Session::read_relayed(std::string_view* bytes) const {
+  return read_relayed_frames(bytes);
 }
 
 }  // namespace leveret::server

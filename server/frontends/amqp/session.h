@@ -57,7 +57,7 @@ class Session final : public SocketConnection {
   void on_publish_outcome(const PublishedMail& mail) override;
   void write_collected() override { write_confirms(!handshake_.client_drops_early_confirms()); }
   void send_blocked(bool blocked, const std::string& reason) override;
-  Unsent find_unsent(std::string_view output) override;
+  queue::MessageRef read_relayed(std::string_view* bytes) const override;
   MonotonicMs heartbeat_interval_ms() const override {
     return MonotonicMs{fsm_.heartbeat_s()} * 1000;
   }

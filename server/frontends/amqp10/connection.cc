@@ -258,30 +258,6 @@ void Amqp10Connection::on_publish_outcome(const PublishedMail& mail) {
   is_credit_due_ |= withholds_credit_;
 }
 
-Amqp10Connection::Unsent Amqp10Connection::find_unsent(std::string_view output) {
-  constexpr std::string_view kTransferStart("\0\x53\x14", 3);
-  Unsent unsent;
-  std::size_t at = output.find(kTransferStart, wire::kFrameHeaderSize);
-  unsent.is_cut = at != wire::kFrameHeaderSize;
-  for (; at != std::string_view::npos; at = output.find(kTransferStart, at + 1)) {
-    std::string_view bytes = output.substr(at, wire::kTransferOverheadMax);
-    const auto session = sessions_.find(protocol::load_u16(bytes.data() - 2));
-    wire::Value value;
-    wire::Transfer transfer;
-    if (session == sessions_.end() ||
-        wire::read_value(&bytes, &value) != wire::DecodeError::kNone ||
-        !wire::decode(value, &transfer) || transfer.more)
-      continue;
-    const auto found = session->second->links().find(transfer.handle);
-    if (found == session->second->links().end() || found->second->is_incoming()) continue;
-    const auto& link = static_cast<const OutgoingLink&>(*found->second);
-    if (link.consumer() != nullptr && transfer.settled.value_or(false))
-      unsent.deliveries.push_back(link.consumer()->queue);
-    if (!link.reply_name().empty()) ++unsent.replies;
-  }
-  return unsent;
-}
-
 // Credit of publishers.
 
 void Amqp10Connection::review_credit_soon() {

@@ -132,7 +132,6 @@ class Amqp10Connection final : public SocketConnection {
   void write_collected() override;
   // The client notices only that it has no credit.
   void send_blocked(bool /*blocked*/, const std::string& /*reason*/) override {}
-  Unsent find_unsent(std::string_view output) override;
   MonotonicMs heartbeat_interval_ms() const override { return agreement().broker_idle_timeout_ms; }
   void send_heartbeat() override;
   void on_heartbeats_missed() override;

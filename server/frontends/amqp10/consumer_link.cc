@@ -51,14 +51,11 @@ struct ConsumerLink::Subscriber final : ClientConsumer {
   Taken deliver(const queue::Effect& delivery) override {
     Amqp10Connection& connection = link->connection();
     if (delivery.appended) connection.note_reliance();
-    link->deliver(delivery.message, {0, queue, delivery.seq, key},
-                  {delivery.redelivered, delivery.delivery_count, delivery.plain_returns},
-                  delivery.appended);
+    link->deliver(delivery, {0, queue, delivery.seq, key}, delivery.appended);
     return connection.after_delivery(queue, delivery.consumer);
   }
   bool take(const DeliverMail& mail) override {
-    link->deliver(mail.message, {0, queue, mail.seq, key, mail.store_key},
-                  {mail.redelivered, mail.delivery_count, mail.plain_returns}, mail.store_key != 0);
+    link->deliver(mail, {0, queue, mail.seq, key, mail.store_key}, mail.store_key != 0);
     return true;
   }
   void on_supply(const SupplyMail& mail) override { link->on_supply(mail); }
@@ -191,19 +188,26 @@ void ConsumerLink::on_supply(const SupplyMail& supply) {
 
 // Deliveries.
 
-void ConsumerLink::deliver(const queue::MessageRef& message, const ClientConsumers::Entry& entry,
-                           const Attempts& attempts, bool is_stored) {
+template <typename Delivery>
+void ConsumerLink::deliver(const Delivery& delivery, const ClientConsumers::Entry& entry,
+                           bool is_stored) {
   ++taken_;
-  if (!is_attached()) return decline(entry);
-  const auto pieces = encode_for(*this, *message, attempts);
-  if (!pieces) return decline(entry);
+  const queue::MessageRef& message = delivery.message;
+  const Attempts attempts{delivery.redelivered, delivery.delivery_count, delivery.plain_returns};
+  const auto pieces = is_attached() ? encode_for(*this, *message, attempts) : std::nullopt;
+  if (!pieces) {
+    stop_credit();
+    if (no_ack_) return give_back(connection().loop(), {auto_acked(entry.queue, delivery)});
+    return declined_.push_back(entry);
+  }
   ClientConsumers& consumers = session().consumers();
   const std::uint64_t tag = consumers.record(entry, sends_settled_, attempts.redelivered);
   if (sends_settled_ && !no_ack_) consumers.settle_unsent(SettleKind::kAck, queue_, entry.seq);
   // RabbitMQ's Go client drops a reply that arrives before the confirm of its request.
   const bool is_held =
       is_stored && !sends_settled_ && protocol::has_reply_to(message->properties());
-  send({*pieces, &message, tag, sends_settled_, is_held});
+  AutoAcked settled = sends_settled_ ? auto_acked(entry.queue, delivery) : AutoAcked();
+  send({*pieces, &message, tag, sends_settled_, is_held, sends_settled_ ? &settled : nullptr});
   if (is_held) release_after_confirm(tag);
 }
 
@@ -218,17 +222,13 @@ void ConsumerLink::release_after_confirm(std::uint64_t tag) {
       });
 }
 
-void ConsumerLink::decline(const ClientConsumers::Entry& entry) {
-  ClientConsumers& consumers = session().consumers();
-  if (const ClientConsumer* own = consumer()) consumers.grant_credit(*own, {++last_grant_, 0});
-  if (no_ack_) return consumers.discard_unsent(queue_, kConsumerHasLeft);
-  declined_.push_back(entry);
+void ConsumerLink::stop_credit() {
+  if (const ClientConsumer* own = consumer())
+    session().consumers().grant_credit(*own, {++last_grant_, 0});
 }
 
-void ConsumerLink::on_unsent(std::uint64_t tag, bool settled) {
-  ClientConsumers& consumers = session().consumers();
-  if (settled) return consumers.discard_unsent(queue_, kConsumerHasLeft);
-  consumers.unacked().take(tag, &declined_);
+void ConsumerLink::on_unsent(std::uint64_t tag) {
+  session().consumers().unacked().take(tag, &declined_);
   return_declined();
 }
 

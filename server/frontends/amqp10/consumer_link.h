@@ -36,7 +36,7 @@ class ConsumerLink final : public OutgoingLink {
   ErrorResult check_access() const override;
   void describe(Amqp10Details::Session* details) const override;
   void on_consumer_cancelled(CancelMail::Reason reason) override;
-  void on_unsent(std::uint64_t tag, bool settled) override;
+  void on_unsent(std::uint64_t tag) override;
 
  private:
   struct Subscriber;
@@ -47,10 +47,10 @@ class ConsumerLink final : public OutgoingLink {
   void on_flow(const wire::Flow& flow) override;
   void pass_on_credit(bool echo);
   void on_supply(const SupplyMail& supply);
-  // A queue may be in the middle of a command in these two functions.
-  void deliver(const queue::MessageRef& message, const ClientConsumers::Entry& entry,
-               const Attempts& attempts, bool is_stored);
-  void decline(const ClientConsumers::Entry& entry);
+  // For a queue::Effect or a DeliverMail. A queue may be in the middle of a command.
+  template <typename Delivery>
+  void deliver(const Delivery& delivery, const ClientConsumers::Entry& entry, bool is_stored);
+  void stop_credit();
   void release_after_confirm(std::uint64_t tag);
   void return_declined();
   void on_session_ending() override { return_declined(); }

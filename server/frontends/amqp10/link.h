@@ -202,6 +202,8 @@ struct OutgoingDelivery {
   bool settled = true;
   // It waits for SessionOutput::release(), or for the session's next settled delivery.
   bool is_held = false;
+  // For a message that its queue has settled. It is moved from when the last frame is written.
+  AutoAcked* auto_acked = nullptr;
 };
 
 // A link on which the broker sends. It follows the client's credit. Its delivery-count starts at 0.
@@ -231,7 +233,8 @@ class OutgoingLink : public Link {
   virtual void on_consumer_cancelled(CancelMail::Reason /*reason*/) {}
   // A delivery that has waited in SessionOutput is dropped, because the link or its session
   // ends. This comes before release(), and for deliveries during release() from within send().
-  virtual void on_unsent(std::uint64_t /*tag*/, bool /*settled*/) {}
+  // A delivery with `auto_acked` returns to its queue without this call.
+  virtual void on_unsent(std::uint64_t /*tag*/) {}
   // See direct_reply.h. The name is empty if the link has no such address.
   virtual std::string_view reply_name() const { return {}; }
   virtual bool on_direct_reply(const queue::MessageRef& /*message*/) { return false; }

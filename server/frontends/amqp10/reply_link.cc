@@ -36,7 +36,7 @@ class DirectReplyLink final : public OutgoingLink {
     return pieces.has_value();
   }
 
-  void on_unsent(std::uint64_t /*tag*/, bool /*settled*/) override {
+  void on_unsent(std::uint64_t /*tag*/) override {
     if (const VhostView* vhost = client().vhost()) discard(*vhost, "", kConsumerHasLeft);
   }
 

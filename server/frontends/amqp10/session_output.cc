@@ -43,7 +43,8 @@ void append_payload(OutputQueue& output, const OutgoingDelivery& delivery, std::
 void SessionOutput::send(OutgoingLink& link, const OutgoingDelivery& delivery) {
   if (!link.is_attached() || session_.connection().phase() != ConnectionPhase::kOpen) [[unlikely]] {
     pause_consumer(link);
-    return link.on_unsent(delivery.tag, delivery.settled);
+    if (delivery.auto_acked == nullptr) return link.on_unsent(delivery.tag);
+    return give_back(session_.connection().loop(), {*delivery.auto_acked});
   }
   // Every delivery uses a tag, so that ids and tags advance together.
   if (delivery.tag == 0) session_.consumers().next_tag();
@@ -85,6 +86,11 @@ bool SessionOutput::write_frames(const OutgoingLink& link, const OutgoingDeliver
     --window_;
   } while (transfer.more && window_ > 0);
 
+  if (!transfer.more && delivery.auto_acked != nullptr) {
+    connection.unsent().add(std::move(*delivery.auto_acked));
+  } else if (!transfer.more && !link.reply_name().empty()) {
+    connection.unsent().add_reply();
+  }
   if (link.consumer() != nullptr) {
     connection.note_delivery(size_before);
   } else {
@@ -147,6 +153,10 @@ void SessionOutput::keep(OutgoingLink& link, const OutgoingDelivery& delivery,
   }
   entry.delivery = {entry.pieces, entry.owner ? &entry.owner : nullptr, delivery.tag,
                     delivery.settled, delivery.is_held};
+  if (delivery.auto_acked != nullptr) {
+    entry.auto_acked = std::move(*delivery.auto_acked);
+    entry.delivery.auto_acked = &entry.auto_acked;
+  }
   count(entry);
 }
 
@@ -163,7 +173,8 @@ void SessionOutput::send_flow(OutgoingLink& link, const wire::Flow& flow) {
 }
 
 void SessionOutput::count(Waiting& entry) {
-  entry.memory = sizeof entry + entry.copied.size() + (entry.owner ? entry.owner->footprint() : 0);
+  const queue::MessageRef& kept = entry.owner ? entry.owner : entry.auto_acked.entry.message;
+  entry.memory = sizeof entry + entry.copied.size() + (kept ? kept->footprint() : 0);
   memory_.set(memory_.bytes() + entry.memory);
   if (!entry.is_reply) return;
   // The first entry does not count, because one large message must be able to pass a small window.
@@ -210,15 +221,21 @@ void SessionOutput::send_waiting() {
 }
 
 void SessionOutput::drop_waiting(OutgoingLink& link) {
-  std::vector<std::pair<std::uint64_t, bool>> unsent;
+  std::vector<std::uint64_t> unsent;
+  std::vector<AutoAcked> settled;
   waiting_.remove_if([&](const Waiting& entry) {
     if (entry.link != &link) return false;
     uncount(entry);
-    if (!entry.flow) unsent.emplace_back(entry.delivery.tag, entry.delivery.settled);
+    if (entry.delivery.auto_acked != nullptr) {
+      settled.push_back(entry.auto_acked);
+    } else if (!entry.flow) {
+      unsent.push_back(entry.delivery.tag);
+    }
     return true;
   });
   // Only now, because a queue may deliver these messages to another link of this session at once.
-  for (const auto& [tag, settled] : unsent) link.on_unsent(tag, settled);
+  for (const std::uint64_t tag : unsent) link.on_unsent(tag);
+  give_back(session_.connection().loop(), std::move(settled));
 }
 
 void SessionOutput::pause_consumer(const OutgoingLink& link) {

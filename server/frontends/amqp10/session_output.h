@@ -52,6 +52,7 @@ class SessionOutput {
     std::optional<wire::Flow> flow;
     OutgoingDelivery delivery;
     queue::MessageRef owner;
+    AutoAcked auto_acked;
     std::string copied;
     std::vector<std::string_view> pieces;
     std::size_t sent_bytes = 0;

@@ -6,6 +6,7 @@
 
 #include "protocol/base/clock.h"
 #include "queue/message/message.h"
+#include "server/core/queues/delivery/auto_ack.h"
 #include "server/runtime/loop/mail.h"
 
 namespace leveret::server::mqtt {
@@ -14,13 +15,24 @@ class MqttConnection;
 
 // A message that a queue has given to an MQTT connection.
 struct Delivery {
+  AutoAcked as_auto_acked() const {
+    return {queue,
+            {.seq = seq,
+             .message = message,
+             .published_at = published_at,
+             .delivery_count = returns,
+             .redelivered = redelivered,
+             .plain_returns = plain_returns}};
+  }
+
   queue::MessageRef message = {};
   QueueId queue = {};
   MessageSeq seq = {};
   MonotonicMs published_at = 0;
-  std::uint64_t store_key = 0;  // see DeliverMail
-  ConsumerKey group = 0;        // the consumer of a shared subscription; 0: the session's queue
-  std::uint32_t returns = 0;    // how often consumers have given it back
+  std::uint64_t store_key = 0;      // see DeliverMail
+  ConsumerKey group = 0;            // the consumer of a shared subscription; 0: the session's queue
+  std::uint32_t returns = 0;        // how often consumers have given it back
+  std::uint16_t plain_returns = 0;  // see queue::Entry
   bool redelivered = false;
   bool no_ack = false;
   bool is_stored = false;

@@ -133,6 +133,7 @@ class MqttConnection final : public SocketConnection {
   bool keeps_others_waiting() const override { return channel_.all().size() > 1; }
   void on_publish_outcome(const PublishedMail& mail) override;
   void write_collected() override;
+  void settle_written() override { outbound_.settle_finished(); }
   void send_blocked(bool /*blocked*/, const std::string& /*reason*/) override {}
   MonotonicMs heartbeat_interval_ms() const override;
   void send_heartbeat() override;

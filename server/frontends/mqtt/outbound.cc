@@ -29,6 +29,8 @@ Receiver::Taken Outbound::deliver(const QueueId& queue, const queue::Effect& eff
           .queue = queue,
           .seq = effect.seq,
           .published_at = effect.published_at,
+          .returns = effect.delivery_count,
+          .plain_returns = effect.plain_returns,
           .redelivered = effect.redelivered,
           .no_ack = effect.no_ack,
           .is_stored = effect.appended});
@@ -285,16 +287,18 @@ void Outbound::flush(bool is_output_full) {
 void Outbound::release(Connection::LoopSet* loops) {
   settle_finished();
   ClientConsumers::Entries unsent;
+  std::vector<AutoAcked> settled;
   while (!admitted_.empty() || !waiting_.empty()) {
     const Delivery delivery = (admitted_.empty() ? waiting_ : admitted_).pop_front();
     if (delivery.is_settled || delivery.seq == MessageSeq()) continue;
     if (delivery.no_ack) {
-      connection_.channel().discard_unsent(delivery.queue, kConsumerHasLeft);
+      settled.push_back(delivery.as_auto_acked());
     } else {
       unsent.push_back({0, delivery.queue, delivery.seq});
     }
   }
   connection_.channel().settle(SettleKind::kNeverSent, unsent);
+  give_back(connection_.loop(), std::move(settled));
   // Losing a connection is normal for a device, so no delivery limit counts it.
   connection_.channel().return_all(loops, /*blameless=*/true);
 }

@@ -57,6 +57,7 @@ class Outbound {
   // PUBACK, PUBREC or PUBCOMP. One that fits no delivery is ignored.
   void on_ack(protocol::mqtt::PacketType type, const protocol::mqtt::Ack& ack);
 
+  void settle_finished();
   // Before the connection writes: settles what is finished, and sends what has waited.
   void flush(bool is_output_full);
   // Gives all unfinished messages back. REQUIRES: the consumers are cancelled.
@@ -87,7 +88,6 @@ class Outbound {
   void finish(std::uint16_t packet_id);
   // The client does not get the message. With kWanted, it exceeds the client's packet size.
   void drop(const Delivery& delivery, Match match);
-  void settle_finished();
   bool is_over_quota() const;
   void pause_session(bool paused);
 

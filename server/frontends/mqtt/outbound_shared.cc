@@ -10,10 +10,11 @@ void Outbound::take_shared(const DeliverMail& mail) {
   accept({.message = mail.message,
           .queue = mail.queue,
           .seq = mail.seq,
-          .published_at = connection_.loop().now(),
+          .published_at = mail.published_at,
           .store_key = mail.store_key,
           .group = mail.consumer,
           .returns = mail.delivery_count,
+          .plain_returns = mail.plain_returns,
           .redelivered = mail.redelivered,
           .is_stored = mail.store_key != 0});
 }

@@ -78,6 +78,9 @@ bool PublishWriter::write(MqttConnection& connection, const Delivery& delivery) 
   } else {
     output.buffer().append(publish.payload);
   }
+  // A retained message has no place in a queue.
+  if (delivery.qos == 0 && delivery.seq != MessageSeq())
+    connection.unsent().add(delivery.as_auto_acked());
   if (delivery.is_stored) connection.note_reliance();
   connection.note_delivery(size_before);
   // One message with large properties must not cost the loop that memory permanently.

@@ -18,24 +18,31 @@ wire::Error ended_subscription_error() {
 
 }  // namespace
 
-void Deliveries::deliver(Subscription& subscription, const queue::MessageRef& message,
-                         MessageSeq seq, bool redelivered, std::uint64_t store_key) {
+template <typename Delivery>
+void Deliveries::deliver(Subscription& subscription, const Delivery& delivery,
+                         std::uint64_t store_key) {
   ClientConsumers& channel = session_.channel();
   const bool no_ack = subscription.terms.no_ack;
-  if (subscription.filter && !channel.selects(*subscription.filter, *message)) {
+  if (subscription.filter && !channel.selects(*subscription.filter, *delivery.message)) {
     if (no_ack) return channel.discard_unsent(subscription.queue, {.intended = true});
-    return channel.settle_unsent(SettleKind::kUnwanted, subscription.queue, seq);
+    return channel.settle_unsent(SettleKind::kUnwanted, subscription.queue, delivery.seq);
   }
-  const std::uint64_t tag = channel.record(
-      {0, subscription.queue, seq, subscription.key, store_key}, no_ack, redelivered);
+  const std::uint64_t tag =
+      channel.record({0, subscription.queue, delivery.seq, subscription.key, store_key}, no_ack,
+                     delivery.redelivered);
   if (subscription.ack == AckMode::kClient) subscription.unacked_tags.push_back(tag);
-  write_message(subscription, message, tag, redelivered);
+  const std::size_t size_before = session_.output().size();
+  write_message(subscription, delivery.message, tag, delivery.redelivered);
+  if (no_ack) session_.unsent().add(auto_acked(subscription.queue, delivery));
+  session_.note_delivery(size_before);
 }
+
+template void Deliveries::deliver(Subscription&, const queue::Effect&, std::uint64_t);
+template void Deliveries::deliver(Subscription&, const DeliverMail&, std::uint64_t);
 
 void Deliveries::write_message(const Subscription& subscription, const queue::MessageRef& message,
                                std::uint64_t tag, bool redelivered) {
   OutputQueue& output = session_.output();
-  const std::size_t size_before = output.size();
   wire::FrameWriter frame = session_.begin_frame("MESSAGE");
   if (subscription.has_id) frame.header("subscription", subscription.name);
   wire::format_destination(message->exchange(), message->routing_key(),
@@ -55,7 +62,6 @@ void Deliveries::write_message(const Subscription& subscription, const queue::Me
     output.borrow(message, body);
     output.buffer().append(wire::kFrameEnd);
   }
-  session_.note_delivery(size_before);
 }
 
 // Acknowledgements.

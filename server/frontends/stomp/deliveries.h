@@ -25,9 +25,10 @@ class Deliveries {
 
   explicit Deliveries(StompSession& session) : session_(session) {}
 
-  // The queue may be in the middle of a command. `store_key`: see UnackedDeliveries::Entry.
-  void deliver(Subscription& subscription, const queue::MessageRef& message, MessageSeq seq,
-               bool redelivered, std::uint64_t store_key);
+  // For a queue::Effect or a DeliverMail. The queue may be in the middle of a command.
+  // `store_key`: see UnackedDeliveries::Entry.
+  template <typename Delivery>
+  void deliver(Subscription& subscription, const Delivery& delivery, std::uint64_t store_key);
   Handled on_settlement(const wire::Frame& frame);
 
   // Appends the unacked deliveries that a settlement covers. The caller must settle or defer them.

@@ -354,20 +354,4 @@ void StompSession::describe(ClientDetails* details) {
   }
 }
 
-StompSession::Unsent StompSession::find_unsent(std::string_view output) {
-  // The key of the subscription follows; see format_delivery_id().
-  const std::string start = "\nmessage-id:" + std::string(handshake_.session_name()) + "@";
-  Unsent unsent;
-  unsent.is_cut = !output.starts_with("MESSAGE\n");
-  for (auto at = output.find(start); at != std::string_view::npos;
-       at = output.find(start, at + 1)) {
-    ConsumerKey key = 0;
-    std::from_chars(output.data() + at + start.size(), output.data() + output.size(), key);
-    const Subscription* subscription = subscriptions_.find(key);
-    if (subscription != nullptr && subscription->ack == AckMode::kAuto)
-      unsent.deliveries.push_back(subscription->queue);
-  }
-  return unsent;
-}
-
 }  // namespace leveret::server::stomp

@@ -102,7 +102,6 @@ class StompSession final : public SocketConnection {
   void write_collected() override;
   // STOMP has no frame for this. The client notices only that it is not read.
   void send_blocked(bool /*blocked*/, const std::string& /*reason*/) override {}
-  Unsent find_unsent(std::string_view output) override;
   MonotonicMs heartbeat_interval_ms() const override {
     return handshake_.agreement().receive_interval_ms;
   }

@@ -50,12 +50,12 @@ bool warn_of_properties(const config::rule::Expression& part, const std::string&
 
 Receiver::Taken Subscription::deliver(const queue::Effect& delivery) {
   if (delivery.appended) session->note_reliance();
-  session->deliveries().deliver(*this, delivery.message, delivery.seq, delivery.redelivered, 0);
+  session->deliveries().deliver(*this, delivery, 0);
   return session->after_delivery(queue, delivery.consumer);
 }
 
 bool Subscription::take(const DeliverMail& mail) {
-  session->deliveries().deliver(*this, mail.message, mail.seq, mail.redelivered, mail.store_key);
+  session->deliveries().deliver(*this, mail, mail.store_key);
   return true;
 }
 

@@ -22,6 +22,7 @@ class TunnelEnds::End final : public Transport {
 
   Result read(char* into, std::size_t room) override { return noted(link_->read(into, room)); }
   Result write(OutputQueue& output) override { return noted(link_->write(output)); }
+  std::size_t sent_ahead() const override { return link_->sent_ahead(); }
   void acknowledge() override { link_->acknowledge(); }
   void close() override {
     leave();

@@ -7,6 +7,7 @@
 #include <variant>
 #include <vector>
 
+#include "protocol/base/clock.h"
 #include "protocol/base/ids.h"
 #include "queue/message/message.h"
 #include "queue/settlement.h"
@@ -61,6 +62,7 @@ struct DeliverMail {
   bool no_ack = false;
   std::uint16_t plain_returns = 0;  // see queue::Entry
   std::uint64_t store_key = 0;      // the queue's in the store; 0: the message is not stored
+  MonotonicMs published_at = 0;
 };
 
 // To a queue's home loop: settlements in the order the client gave them.

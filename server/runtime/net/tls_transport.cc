@@ -119,12 +119,17 @@ bool TlsTransport::encrypt_front(OutputQueue& output) {
   const std::size_t count = output.gather(&pieces);
   constexpr std::size_t kOverhead = 64;  // of a record, at most
   records_.buffer().prepare(std::min(output.size(), kTlsBatch) + (count + 8) * kOverhead);
-  for (std::size_t i = 0; i < count && encrypted_bytes_ < kTlsBatch; ++i) {
-    std::size_t bytes = 0;
-    if (SSL_write_ex(ssl_, pieces[i].iov_base,
-                     std::min(pieces[i].iov_len, kTlsBatch - encrypted_bytes_), &bytes) != 1)
-      return false;
-    encrypted_bytes_ += bytes;
+  for (std::size_t i = 0; i < count; ++i) {
+    std::string_view piece(static_cast<const char*>(pieces[i].iov_base), pieces[i].iov_len);
+    piece = piece.substr(0, kTlsBatch - encrypted_bytes_);
+    // Each call makes one record.
+    for (std::size_t bytes = 0; !piece.empty(); piece.remove_prefix(bytes)) {
+      if (SSL_write_ex(ssl_, piece.data(),
+                       std::min<std::size_t>(piece.size(), SSL3_RT_MAX_PLAIN_LENGTH), &bytes) != 1)
+        return false;
+      encrypted_bytes_ += bytes;
+      batch_.add_unit(records_.size(), encrypted_bytes_);
+    }
   }
   return true;
 }
@@ -138,7 +143,7 @@ Transport::Result TlsTransport::write(OutputQueue& output) {
   while (!output.empty()) {
     if (end_ == Status::kLost || (encrypted_bytes_ == 0 && !encrypt_front(output)))
       return {total.bytes, Status::kLost};
-    const Result sent = socket_->write(records_);
+    const Result sent = batch_.write(*socket_, records_);
     total = {total.bytes + sent.bytes, sent.status};
     if (sent.status != Status::kMore) return total;
     output.consume(std::exchange(encrypted_bytes_, 0));
@@ -149,7 +154,8 @@ Transport::Result TlsTransport::write(OutputQueue& output) {
 }
 
 void TlsTransport::close() {
-  if (socket_->descriptor() >= 0 && peer().tls && end_ != Status::kLost) {
+  // The rest of a batch stays unsent, because its owner may give those messages to somebody else.
+  if (socket_->descriptor() >= 0 && peer().tls && end_ != Status::kLost && encrypted_bytes_ == 0) {
     SSL_shutdown(ssl_);
     socket_->write(records_);
   }

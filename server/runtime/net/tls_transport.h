@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "server/runtime/net/encoded_batch.h"
 #include "server/runtime/net/tcp_transport.h"
 #include "server/runtime/net/tls_context.h"
 
@@ -26,6 +27,7 @@ class TlsTransport final : public Transport {
   Result read(char* into, std::size_t room) override;
   // REQUIRES: the handshake is over.
   Result write(OutputQueue& output) override;
+  std::size_t sent_ahead() const override { return batch_.sent_through(*socket_); }
   void acknowledge() override { socket_->acknowledge(); }
   void close() override;
   // Closes the socket without close_notify, so the peer sees a lost connection.
@@ -52,6 +54,7 @@ class TlsTransport final : public Transport {
   // How many bytes of the caller's output are encrypted in records_. They stay in the caller's
   // output until the records are sent, because a caller with empty output would not write again.
   std::size_t encrypted_bytes_ = 0;
+  EncodedBatch batch_;
   bool kernel_encrypts_ = false;
   bool is_protocol_error_ = false;
   std::optional<Status> end_;

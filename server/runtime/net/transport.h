@@ -33,6 +33,9 @@ class Transport {
   virtual Result read(char* into, std::size_t room) = 0;
   // Takes what is written out of `output`; with kMore that is all of it.
   virtual Result write(OutputQueue& output) = 0;
+  // A transport that encodes leaves a batch in the output until the socket has all of it. These
+  // are the bytes at the front of that batch which the peer can already decode. close() adds none.
+  virtual std::size_t sent_ahead() const { return 0; }
   // Tells the peer at once that its bytes are here, instead of with the next answer.
   virtual void acknowledge() = 0;
   // A hint that input is of no use before so many bytes have come. The socket may then report no

@@ -81,7 +81,7 @@ std::size_t stomp_frame_size(std::string_view front) {
 
 }  // namespace
 
-std::size_t MessageWriter::write_batch(OutputQueue& output, Buffer& frames) {
+std::size_t MessageWriter::write_batch(OutputQueue& output, Buffer& frames, EncodedBatch* batch) {
   VisibleOutput visible(output);
   const std::size_t limit = std::min(visible.size(), kBatchBytes);
   std::size_t taken = 0;
@@ -105,6 +105,7 @@ std::size_t MessageWriter::write_batch(OutputQueue& output, Buffer& frames) {
     visible.move_to(frames, bytes);
     message_left_ -= bytes;
     taken += bytes;
+    if (message_left_ == 0 && batch != nullptr) batch->add_unit(frames.size(), taken);
   }
   return taken;
 }

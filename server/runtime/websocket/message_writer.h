@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "protocol/base/buffer.h"
+#include "server/runtime/net/encoded_batch.h"
 #include "server/runtime/net/output_queue.h"
 
 namespace leveret::server::websocket {
@@ -23,8 +24,8 @@ class MessageWriter {
 
   // Appends the front of `output` to `frames`, and returns how many bytes of `output` that covers.
   // The caller consumes them before the next call. REQUIRES: `output` is not empty, and with STOMP
-  // it ends with a complete frame.
-  std::size_t write_batch(OutputQueue& output, Buffer& frames);
+  // it ends with a complete frame. Each message that ends in this batch is added to *batch.
+  std::size_t write_batch(OutputQueue& output, Buffer& frames, EncodedBatch* batch = nullptr);
   // True if the last batch has ended within a message, where no control frame may follow.
   bool is_within_message() const { return message_left_ > 0; }
 

@@ -37,6 +37,7 @@ class WebSocketTransport final : public Transport {
 
   Result read(char* into, std::size_t room) override;
   Result write(OutputQueue& output) override;
+  std::size_t sent_ahead() const override { return batch_.sent_through(*socket_); }
   void acknowledge() override { socket_->acknowledge(); }
   void close() override;
   Socket& socket() override { return socket_->socket(); }
@@ -77,6 +78,7 @@ class WebSocketTransport final : public Transport {
   // How many bytes of the caller's output are in frames_. They stay in the caller's output until
   // the frames are sent, because a caller with empty output would not write again.
   std::size_t framed_bytes_ = 0;
+  EncodedBatch batch_;
   std::optional<Status> end_;  // set if the client's bytes have ended the stream
   std::string problem_;
 };
@@ -170,9 +172,9 @@ Transport::Result WebSocketTransport::write(OutputQueue& output) {
   while (!output.empty()) {
     if (framed_bytes_ == 0) {
       add_pongs();
-      framed_bytes_ = writer_.write_batch(output, frames_.buffer());
+      framed_bytes_ = writer_.write_batch(output, frames_.buffer(), &batch_);
     }
-    const Result sent = socket_->write(frames_);
+    const Result sent = batch_.write(*socket_, frames_);
     total = {total.bytes + sent.bytes, sent.status};
     if (sent.status != Status::kMore) return total;
     output.consume(std::exchange(framed_bytes_, 0));
@@ -188,7 +190,8 @@ Transport::Result WebSocketTransport::write(OutputQueue& output) {
 }
 
 void WebSocketTransport::close() {
-  if (descriptor() >= 0 && !upgrade_ && !writer_.is_within_message()) {
+  // The rest of a batch stays unsent, because its owner may give those messages to somebody else.
+  if (descriptor() >= 0 && !upgrade_ && framed_bytes_ == 0 && !writer_.is_within_message()) {
     const auto end = decoder_.end().value_or(FrameDecoder::End{CloseCode::kNormal, {}});
     frames_.buffer().append(close_frame(end.code, end.problem));
     send_frames();

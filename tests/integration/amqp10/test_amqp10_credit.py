@@ -191,7 +191,7 @@ def test_pauses_tracing_timeouts_and_permissions_apply(start_node, connect10):
     channel.await_ready("q", 1)
 
 
-def test_settled_deliveries_that_were_never_sent_are_counted(start_node, connect10):
+def test_settled_deliveries_that_were_never_sent_return(start_node, connect10):
     node = start_node()
     channel = node.amqp()
     fill(channel, channel.queue("q"), 50, size=20_000)
@@ -199,6 +199,5 @@ def test_settled_deliveries_that_were_never_sent_are_counted(start_node, connect
     raw.attach_receiver("/queues/q", snd_settle_mode=1)
     assert raw.flow(handle=0, delivery_count=0, link_credit=50, incoming_window=1).expect("transfer").more
     raw.send("detach", handle=0, closed=True).expect("detach")
-    lost = 50 - channel.ready("q")
-    assert 0 < lost < 25
-    eventually(lambda: node.api("GET", "queues/%2F/q")["balance"]["discarded"] == lost)
+    assert channel.ready("q") == 50
+    eventually(lambda: node.api("GET", "queues/%2F/q")["balance"]["acknowledged"] == 0)

@@ -1,4 +1,6 @@
 """Messages that are deleted because of the broker's own actions are reported as losses."""
+import socket
+
 import pytest
 from all_protocols import start_node  # noqa: F401
 from management import EVERYTHING, eventually
@@ -67,15 +69,18 @@ def test_subscriptions_of_other_protocols_report_their_backlog(node):
     eventually(lambda: list(losses(node).values()) == [1, 1, 1])
 
 
-@pytest.mark.parametrize("is_forced", [False, True])
-def test_unsent_deliveries_without_acks_are_a_loss(node, is_forced):
+def test_unsent_deliveries_are_lost_with_their_temporary_queue(node):
     publisher, consumer = node.amqp(), node.amqp("pat")
-    consumer.consume(publisher.queue("q"), no_ack=True)
-    while publisher.ready("q") < 600:
-        for _ in range(200):
+    consumer.consume(publisher.queue("q", auto_delete=True), no_ack=True)
+    count = 0
+    while publisher.ready("q") < 20:
+        for _ in range(20):
             publisher.publish("", "q", bytes(10_000))
-    if is_forced:
-        node.api("DELETE", "users/pat")
-        eventually(lambda: not node.api("GET", "consumers"))
-    consumer.connection.reset()
-    eventually(lambda: "q" in losses(node))
+        count += 20
+    node.api("DELETE", "users/pat")
+    eventually(lambda: not node.api("GET", "queues"))
+    consumer.connection.socket.shutdown(socket.SHUT_WR)
+    node.daemon.wait_log("closed by the client")
+    consumer.connection.wait_end()
+    received = sum(method.name == "basic.deliver" for _, method in consumer.connection.inbox)
+    eventually(lambda: sum(losses(node).values()) == count - received)

@@ -318,7 +318,7 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
   };
   const auto orphaned = [id = queue.id(), no_ack = terms.no_ack](Loop& loop, const Answer& answer) {
     if (!answer.got) return;
-    if (no_ack) return discard_delivery(loop, id, kConsumerHasLeft);
+    if (no_ack) return give_back(loop, {auto_acked(id, *answer.got)});
     loop.send(id.loop, SettleMail{Kind::kNeverSent, id, {answer.got->seq}});
   };
   ask_queue<Answer>(connection_, queue.id(), std::move(question), std::move(answered), orphaned);

@@ -15,6 +15,7 @@
 #include "server/core/clients/connection.h"
 #include "server/core/clients/consume/ack_timeouts.h"
 #include "server/core/clients/consume/delivery_settlement.h"
+#include "server/core/queues/delivery/auto_ack.h"
 #include "server/core/queues/discards/discards.h"
 #include "server/core/queues/publish/atomic_commit.h"
 
@@ -118,7 +119,7 @@ class ClientConsumers : public ListedChannel {
   void settle_unsent(Kind kind, const QueueId& queue, MessageSeq seq) const {
     connection_.loop().send(queue.loop, SettleMail{kind, queue, {seq}});
   }
-  // For a consumer without acks.
+  // For a consumer without acks that must not get the message. Otherwise see give_back().
   void discard_unsent(const QueueId& queue, const Discard& what) const {
     discard_delivery(connection_.loop(), queue, what);
   }

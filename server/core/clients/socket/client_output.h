@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/core/clients/socket/unsent_deliveries.h"
 #include "server/core/counters/client_memory.h"
 #include "server/runtime/loop/mail.h"
 #include "server/runtime/net/output_queue.h"
@@ -23,6 +24,7 @@ class ClientOutput {
 
   OutputQueue& queue() { return queue_; }
   Buffer& buffer() { return queue_.buffer(); }
+  UnsentDeliveries& unsent() { return unsent_; }
   std::size_t size() const { return queue_.size(); }
   bool empty() const { return queue_.empty(); }
   // What was added since size() was `size_before` is no reply: deliveries and confirms. It is no
@@ -42,8 +44,13 @@ class ClientOutput {
 
   // Writes what the transport takes. An idle connection gives its buffer back.
   Transport::Result write(Transport& transport);
-  // The client can read nothing any more. From now on write() discards the output, and consumers
-  // stay paused.
+  // Drops the output, and gives its memory back. REQUIRES: unsent() is empty.
+  void release() {
+    queue_.release();
+    unsent_.release();
+  }
+  // The client can read nothing any more. From now on each write() fails, and consumers stay
+  // paused.
   void lose();
   bool is_lost() const { return is_lost_; }
   bool waits_for_socket() const { return waits_for_socket_; }
@@ -90,6 +97,7 @@ class ClientOutput {
   static constexpr std::size_t kRepliesFactor = 4;
 
   OutputQueue queue_;
+  UnsentDeliveries unsent_{queue_};
   const std::size_t usual_limit_;
   std::size_t limit_;
   std::size_t reply_bytes_ = 0;  // at most so many bytes of the queue are from note_reply()

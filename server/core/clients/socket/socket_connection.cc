@@ -93,15 +93,39 @@ std::function<void()> SocketConnection::end_and_close_later(const char* reason) 
 
 void SocketConnection::end_without_closing(const char* reason) {
   finish();
-  watchdog_.discard_unsent();
+  drop_output();
   if (const std::string problem = transport_->problem(); problem.empty()) {
     if (received_.bytes > 0) log_event(reason);
   } else {
     log_of(LogArea::kConnection).warn("connection {}: {}", name(), problem);
   }
   reader_.stop_batching();
-  output_.queue().release();
   account_output();
+}
+
+void SocketConnection::end_if_unsent() {
+  loop_->assert_home();
+  if (!unsent().empty()) flush();
+  if (!unsent().empty()) end("closed by the server");
+}
+
+void SocketConnection::drop_output() {
+  // After the first loss, the transport still describes bytes that the output no longer has.
+  UnsentDeliveries::Unsent lost =
+      unsent().take(output_.is_lost() ? 0 : transport_->sent_ahead(),
+                    [this](std::string_view* bytes) { return read_relayed(bytes); });
+  output_.release();
+  output_.lose();
+  if (lost.replies > 0) {
+    discard(*client().vhost(), "",
+            {.count = lost.replies,
+             .because = is_forced_out() ? kForcedOutUnsent : kConsumerHasLeft.because,
+             .can_be_kept = false});
+  }
+  if (lost.deliveries.empty()) return;
+  // A queue must see the ack of a message before the message comes back.
+  settle_written();
+  give_back(*loop_, std::move(lost.deliveries), is_forced_out() ? client().vhost_name() : "");
 }
 
 bool SocketConnection::has_hung_up() const {
@@ -350,6 +374,11 @@ bool SocketConnection::on_delivery(const DeliverMail& mail) {
   return true;
 }
 
+[[gnu::noinline]] void SocketConnection::flush_later() {
+  dirty_ = true;
+  connections_of(*loop_).flush_later(shared_from_this());
+}
+
 void SocketConnection::flush() {
   loop_->assert_home();
   dirty_ = false;
@@ -396,7 +425,7 @@ bool SocketConnection::try_write() {
 
 // Output is written at once while the socket takes it, so that a fast consumer is never paused. A
 // queue is in the middle of a command here, so an error is left for the end of the iteration.
-void SocketConnection::write_early() {
+[[gnu::noinline]] void SocketConnection::write_early() {
   try_write();
   account_output();
   output_.review_limit();
@@ -406,13 +435,13 @@ void SocketConnection::write_early() {
 
 void SocketConnection::write_output() {
   if (!try_write()) {
-    if (phase() > Phase::kOpen || kind() != ConnectionKind::kClient || is_interrupted())
-      return end("connection lost");
-    // The reader ends the connection when it has handled the input that has arrived.
-    watchdog_.note_unsent();
-    watchdog_.discard_unsent();
-    output_.lose();
-    transport_->socket().read_again();
+    if (!output_.is_lost()) {
+      if (phase() > Phase::kOpen || kind() != ConnectionKind::kClient || is_interrupted())
+        return end("connection lost");
+      // The reader ends the connection when it has handled the input that has arrived.
+      transport_->socket().read_again();
+    }
+    drop_output();
   }
   account_output();
   const ClientOutput::Drained drained = output_.drained();
@@ -462,7 +491,7 @@ void SocketConnection::on_tick() {
   output_.tick();
   // A fleet has many idle connections, and each buffer takes at least 512 bytes.
   if (watchdog_.idle_ms() >= kBuffersKeptMs) {
-    if (output_.empty()) output_.queue().release();
+    if (output_.empty()) output_.release();
     reader_.input().release_if_empty();
   }
 }

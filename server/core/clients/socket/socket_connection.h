@@ -54,6 +54,7 @@ class SocketConnection : public Connection {
   }
   void mark_output() final { output_mark_ = sent_.bytes + output_.size(); }
   std::uint64_t undelivered_bytes() const final;
+  void end_if_unsent() final;
 
   // Closes the socket and ends the connection. `reason` is for the log.
   void end(const char* reason);
@@ -75,9 +76,12 @@ class SocketConnection : public Connection {
   // Output.
 
   OutputQueue& output() { return output_.queue(); }
+  // Each message that its queue has settled, and each direct reply, is added here as soon as it is
+  // in output(). If the socket never takes all of it, it is requeued or counted as lost.
+  UnsentDeliveries& unsent() { return output_.unsent(); }
   // Something was added to output(). It is written at the end of the loop iteration.
   void touch_output() {
-    if (!std::exchange(dirty_, true)) connections_of(*loop_).flush_later(shared_from_this());
+    if (!dirty_) flush_later();
   }
   // As touch_output(), for a reply that may be large.
   void note_output() {
@@ -167,14 +171,6 @@ class SocketConnection : public Connection {
   virtual bool keeps_others_waiting() const { return !can_move(); }
   // The announced size of the messages that the protocol is still assembling from its frames.
   virtual std::uint64_t incomplete_bytes() const { return 0; }
-  // The messages in the output that no queue would deliver again.
-  struct Unsent {
-    std::vector<QueueId> deliveries;  // the queue of each one that needs no ack
-    std::uint64_t replies = 0;
-    bool is_cut = false;  // the output does not begin with the start of a message
-  };
-  // Searches the output, without its large bodies, so that a delivery has to record nothing.
-  virtual Unsent find_unsent(std::string_view /*output*/) { return {}; }
   // 0: the protocol has agreed on no heartbeats.
   virtual MonotonicMs heartbeat_interval_ms() const = 0;
   virtual void send_heartbeat() = 0;
@@ -191,6 +187,10 @@ class SocketConnection : public Connection {
   virtual void on_publish_outcome(const PublishedMail& mail) = 0;
   // Adds what was collected during the loop iteration to output(), such as confirms.
   virtual void write_collected() = 0;
+  // For a protocol that acknowledges messages itself: does so for all that output() has got.
+  virtual void settle_written() {}
+  // For a protocol with Receiver::relay(); see UnsentDeliveries::ReadRelayed.
+  virtual queue::MessageRef read_relayed(std::string_view* /*bytes*/) const { return nullptr; }
   // An alarm has begun or ended, and this client publishes.
   virtual void send_blocked(bool blocked, const std::string& reason) = 0;
   // No other loop knows of this connection: it has no consumers and nothing unsettled.
@@ -215,7 +215,6 @@ class SocketConnection : public Connection {
     std::uint64_t times = 0;
   };
 
-  void note_unsent() final { watchdog_.note_unsent(); }
   void watch_socket();
   void on_ready(Socket::Ready what);
   void end_without_closing(const char* reason);
@@ -227,6 +226,8 @@ class SocketConnection : public Connection {
 
   // Does nothing while the socket or the journal is waited for. False: the connection is lost.
   bool try_write();
+  void flush_later();
+  void drop_output();
   void write_early();
   void write_output();
   void account_output();

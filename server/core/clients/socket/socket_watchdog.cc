@@ -1,28 +1,17 @@
 #include "server/core/clients/socket/socket_watchdog.h"
 
 #include <algorithm>
-#include <map>
-#include <span>
 #include <utility>
 
 #include "server/core/clients/socket/socket_connection.h"
-#include "server/core/queues/discards/discards.h"
-#include "server/core/queues/home_queues.h"
 #include "server/core/queues/memory/paging.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 
-struct SocketWatchdog::NotedOutput {
-  SocketConnection::Unsent messages;
-  std::uint64_t bytes = 0;
-};
-
 SocketWatchdog::SocketWatchdog(SocketConnection& connection)
     : connection_(connection),
       deadline_(now() + connection.settings().limits.handshake_timeout_ms) {}
-
-SocketWatchdog::~SocketWatchdog() = default;
 
 MonotonicMs SocketWatchdog::now() const {
   return connection_.loop().now();
@@ -150,54 +139,6 @@ void SocketWatchdog::close_for_unread_output(MonotonicMs unread_ms) {
   connection_.interrupt(
       protocol::make_error(protocol::ReplyCode::kResourceError, "too much unread output"));
   connection_.end("closed by the server");
-}
-
-void SocketWatchdog::note_unsent() {
-  if (connection_.client_output().empty()) return;
-  SocketConnection::Unsent unsent =
-      connection_.find_unsent(connection_.client_output().buffer().view());
-  // A partly written message no longer names its consumer, so it counts for the likeliest one.
-  if (unsent.is_cut && connection_.client_output().waits_for_socket()) {
-    const std::vector<ConsumerState> all = connection_.consumers();
-    if (!unsent.deliveries.empty()) {
-      unsent.deliveries.insert(unsent.deliveries.begin(), unsent.deliveries.front());
-    } else if (connection_.client_output().has_reply_backlog()) {
-      ++unsent.replies;
-    } else if (!all.empty() &&
-               std::ranges::all_of(all, [](const ConsumerState& it) { return it.terms.no_ack; })) {
-      unsent.deliveries.push_back(all.front().queue);
-    }
-  }
-  if (unsent.deliveries.empty() && unsent.replies == 0) return;
-  noted_ = std::make_unique<NotedOutput>(
-      NotedOutput{std::move(unsent), connection_.client_output().size()});
-}
-
-void SocketWatchdog::discard_unsent() {
-  const std::unique_ptr<NotedOutput> noted = std::move(noted_);
-  if (!noted) return;
-  const std::string_view because =
-      connection_.is_forced_out()
-          ? "a client that does not use acks had stopped reading, and was disconnected"
-          : kConsumerHasLeft.because;
-  // A closing connection goes on writing. This is exact if its messages have equal sizes.
-  const auto left_of = [&noted, bytes = connection_.client_output().size()](std::uint64_t count) {
-    return std::min(count, (count * bytes + noted->bytes - 1) / noted->bytes);
-  };
-  if (const std::uint64_t replies = left_of(noted->messages.replies); replies > 0)
-    discard(*connection_.client().vhost(), "",
-            {.count = replies, .because = because, .can_be_kept = false});
-  const std::span<const QueueId> deliveries = noted->messages.deliveries;
-  std::map<QueueId, std::uint64_t> counts;
-  for (const QueueId& queue : deliveries.last(left_of(deliveries.size()))) ++counts[queue];
-  for (const auto& [queue, count] : counts) {
-    tell_queue(connection_.loop(), queue, [found = count, because](QueueHost& host) {
-      if (host.stream() != nullptr) return;
-      const std::uint64_t lost = std::min(found, host.core().departures().balance().acknowledged);
-      host.core().departures().count_as_discarded(lost);
-      discard(host, {.count = lost, .because = because, .can_be_kept = false});
-    });
-  }
 }
 
 }  // namespace leveret::server

@@ -1,7 +1,5 @@
 #pragma once
 
-#include <memory>
-
 #include "protocol/base/clock.h"
 
 namespace leveret::server {
@@ -14,7 +12,6 @@ class SocketWatchdog {
  public:
   // Starts the handshake timeout.
   explicit SocketWatchdog(SocketConnection& connection);
-  ~SocketWatchdog();
 
   void note_read(MonotonicMs now) { last_read_ = now; }
   void note_write(MonotonicMs now) { last_write_ = now; }
@@ -25,14 +22,8 @@ class SocketWatchdog {
   void extend_deadlines(MonotonicMs time);
   // Called twice a second.
   void check();
-  // Finds the deliveries without acks in the output. Call it while their consumers exist.
-  void note_unsent();
-  // The output is about to be dropped. Reports those of them that it still has.
-  void discard_unsent();
 
  private:
-  struct NotedOutput;
-
   MonotonicMs now() const;
   void check_handshake();
   bool has_requests_behind_login();
@@ -41,7 +32,6 @@ class SocketWatchdog {
   void close_for_unread_output(MonotonicMs unread_ms);
 
   SocketConnection& connection_;
-  std::unique_ptr<NotedOutput> noted_;
   MonotonicMs deadline_;  // of the handshake, or of lingering
   MonotonicMs last_read_ = now();
   MonotonicMs last_write_ = now();

@@ -57,7 +57,8 @@ void ConsumerLink::set_paused(unsigned reasons) {
                    delivery.redelivered,
                    delivery.no_ack,
                    delivery.plain_returns,
-                   delivery.appended ? host_.store_key() : 0};
+                   delivery.appended ? host_.store_key() : 0,
+                   delivery.published_at};
   link.bytes_in_flight += mail.message->footprint();
   loop_.send(link.to.loop, std::move(mail));
   if (link.bytes_in_flight >= kWindowBytes)

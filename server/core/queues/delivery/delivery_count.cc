@@ -10,4 +10,12 @@ queue::MessageRef with_delivery_count(const queue::Message& message, std::uint32
   return editor.build();
 }
 
+queue::MessageRef without_delivery_count(const queue::MessageRef& message, std::uint32_t count) {
+  if (queue::headers_of(*message).integer_or(kDeliveryCountHeader, -1) != std::int64_t{count})
+    return message;
+  queue::MessageEditor editor(*message);
+  editor.replace_headers({kDeliveryCountHeader});
+  return editor.build();
+}
+
 }  // namespace leveret::server

@@ -15,5 +15,7 @@ inline constexpr std::uint32_t kDeliveryCountBytes = 30;
 // replaces one that the publisher set: the number of returns before this delivery. Copies the
 // message; the one in the queue stays as it was published.
 queue::MessageRef with_delivery_count(const queue::Message& message, std::uint32_t count);
+// Undoes that. A message whose header has another value stays as it is.
+queue::MessageRef without_delivery_count(const queue::MessageRef& message, std::uint32_t count);
 
 }  // namespace leveret::server

@@ -68,7 +68,7 @@ ConsumerId QueueDispatcher::add_consumer(const Consumer& consumer,
 }
 
 void QueueDispatcher::remove_consumer(const ConsumerLink& link, queue::Effects* effects) {
-  if (core_.settings().single_active_consumer && !link.terms.no_ack && link.bytes_in_flight > 0)
+  if (core_.settings().single_active_consumer && (link.terms.no_ack || link.bytes_in_flight > 0))
     begin_handover(link.to.loop);
   const bool was_active = is_single_active(link.id).value_or(false);
   core_.remove_consumer(link.id, loop_.now(), effects);

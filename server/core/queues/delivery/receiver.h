@@ -21,8 +21,10 @@ class Receiver {
   // A kDeliver, which cannot be declined. The queue is in the middle of a command.
   virtual Taken deliver(const queue::Effect& delivery) = 0;
   // A receiver that does not acknowledge may take a publish as it came, before a message is made of
-  // it. One that grants credit must not.
-  virtual Taken relay(const protocol::WholePublish& /*publish*/) { return Taken::kNo; }
+  // it. One that grants credit must not. `seq` is the one that the message gets in its queue.
+  virtual Taken relay(const protocol::WholePublish& /*publish*/, MessageSeq /*seq*/) {
+    return Taken::kNo;
+  }
 };
 
 // The broker itself as a consumer. It acknowledges with QueueHost::settle().

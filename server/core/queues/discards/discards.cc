@@ -51,8 +51,6 @@ bool is_intended(const QueueIdentity& queue, const config::QueueSettings& settin
       return is_temporary;
     case DiscardReason::kQueueDeleted:
       return is_temporary || managed_queues->traits_of(queue.name).is_session;
-    case DiscardReason::kUndeliverable:
-      return is_temporary && what.because == kConsumerHasLeft.because;
     case DiscardReason::kDuplicate:
     case DiscardReason::kPurged:
       return true;

@@ -30,13 +30,15 @@ void discard(QueueHost& queue, Discard what);
 void discard_refused(Loop& loop, QueueHost& queue, const queue::MessageRef& message);
 // For a message that no queue has. Call it on the loop that owns `vhost`.
 void discard(const VhostView& vhost, std::string_view exchange, const Discard& what);
-// For a delivery without an ack that is not written to its client. Call it on any loop with queues,
-// also in the middle of a queue's command.
+// For a delivery without an ack that its client must not get. Call it on any loop with queues, also
+// in the middle of a queue's command.
 void discard_delivery(Loop& loop, const QueueId& queue, const Discard& what);
-// For what is on its way when such a consumer leaves. That is intended only in a temporary queue.
+// For what was on its way to such a consumer when it left, and has no queue to return to.
 inline constexpr Discard kConsumerHasLeft{
     .because = "a consumer that does not use acks left before they were sent",
     .can_be_kept = false};
+inline constexpr std::string_view kForcedOutUnsent =
+    "a client that does not use acks had stopped reading, and was disconnected";
 // At a stop: counts the messages that the queue has not stored.
 void discard_transient(QueueHost& queue);
 

@@ -38,7 +38,7 @@ void on_qos(Channel& channel, std::string_view args) {
   channel.reply(protocol::BasicQosOk{});
 }
 
-void reply_got(Channel& channel, const GetResult& result) {
+void reply_got(Channel& channel, const QueueId& queue, bool no_ack, const GetResult& result) {
   if (result.error) return channel.fail(*result.error);
   if (!result.got) return channel.reply(protocol::BasicGetEmpty{});
   const queue::Got& got = *result.got;
@@ -49,6 +49,7 @@ void reply_got(Channel& channel, const GetResult& result) {
                                      .message_count = static_cast<std::uint32_t>(got.ready_left)});
   Session& session = channel.session();
   write_content_frames(session.output(), session.frame_max(), channel.id(), got.message);
+  if (no_ack) session.unsent().add(auto_acked(queue, got));
   if (got.appended) session.note_reliance();
   session.note_output();
 }
@@ -64,7 +65,8 @@ void on_get(Channel& channel, std::string_view args) {
   if (!queue) return channel.fail(std::move(*error));
   if (session.move_towards(queue->id().loop, true)) return;
   channel.consumers().get(*queue, {get.no_ack, session.frame_max(), channel.unacked_gets()},
-                          [&channel](const GetResult& result) { reply_got(channel, result); });
+                          [&channel, id = queue->id(), no_ack = get.no_ack](
+                              const GetResult& result) { reply_got(channel, id, no_ack, result); });
 }
 
 void on_recover(Channel& channel, bool requeue, bool async) {

@@ -156,6 +156,27 @@ RC_GTEST_PROP(MessageFramesProperty, ARelayedPublishIsDeliveredAsItsMessageWould
   RC_ASSERT(written(output) == expected);
 }
 
+TEST(MessageFrames, AMessageIsRebuiltFromItsDelivery) {
+  protocol::BasicProperties fields;
+  fields.delivery_mode = 2;
+  fields.priority = 7;
+  fields.expiration = "250";
+  const std::string properties = protocol::encode_properties(fields);
+  for (const char* body : {"", "body"}) {
+    const auto message = message_of(properties, body, "exchange", "key");
+    OutputQueue output;
+    write_message_frames(output, protocol::kFrameMaxDefault, ChannelId(9), message, {"tag", 1});
+    const std::string frames = written(output) + "rest";
+    std::string_view rest = frames;
+    const queue::MessageRef rebuilt = read_relayed_frames(&rest);
+    EXPECT_EQ(rest, "rest");
+    EXPECT_EQ(rebuilt->image(), message->image());
+    EXPECT_TRUE(rebuilt->persistent());
+    EXPECT_EQ(rebuilt->priority(), 7);
+    EXPECT_EQ(rebuilt->expiration_ms(), 250);
+  }
+}
+
 TEST(MessageFrames, OnlyWhatFitsTheReceiverIsRelayed) {
   protocol::WholePublish publish;
   const std::string body(protocol::kFrameMin, 'x');

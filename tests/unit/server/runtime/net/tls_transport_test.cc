@@ -113,6 +113,18 @@ TEST_F(TlsTransportTest, ARecordIsDeliveredOnlyWhenItIsComplete) {
   EXPECT_EQ(read_once(*server_), result("hello", Status::kWait));
 }
 
+TEST_F(TlsTransportTest, ItKnowsHowMuchOfABatchThePeerCanRead) {
+  constexpr std::size_t kBytes = 100'000;
+  OutputQueue output;
+  output.buffer().append(std::string(kBytes, 'x'));
+  ASSERT_EQ(client_->write(output).status, Status::kWait);
+  const std::size_t sent = kBytes - output.size() + client_->sent_ahead();
+  EXPECT_GT(sent, 0U);
+  EXPECT_EQ(read_once(*server_, kBytes).first.size(), sent);
+  client_->close();
+  EXPECT_EQ(read_once(*server_, kBytes).first, "");
+}
+
 TEST_F(TlsTransportTest, InputStaysBufferedWhenTheSocketIsEmpty) {
   write_all(*client_, "abcd");
   write_all(*client_, "ef");

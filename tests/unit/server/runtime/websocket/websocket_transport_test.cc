@@ -90,6 +90,23 @@ RC_GTEST_PROP(WebSocket, ThePayloadComesOutWhateverTheFragmentsAndReads, ()) {
   RC_ASSERT(messages_after_upgrade(link.socket->output) == pongs);
 }
 
+TEST(WebSocket, OnlyCompleteMessagesAreSentAhead) {
+  const ServedSocket link(Carried::kStomp);
+  link.read_all(1000);
+  const std::string frame("MESSAGE\n\n\0\n", 11);
+  OutputQueue output;
+  output.buffer().append(frame + frame + frame);
+  link.socket->space = 2 * (2 + frame.size()) - 1;
+  link.served->write(output);
+  EXPECT_EQ(link.served->sent_ahead(), frame.size());
+  link.socket->space = 1;
+  link.served->write(output);
+  EXPECT_EQ(link.served->sent_ahead(), 2 * frame.size());
+  link.socket->space = SIZE_MAX;
+  link.served->close();
+  EXPECT_EQ(messages_after_upgrade(link.socket->output).size(), 2U);
+}
+
 RC_GTEST_PROP(WebSocket, EachStompFrameIsOneMessageHoweverTheSocketStalls, ()) {
   const ServedSocket link(Carried::kStomp);
   link.read_all(1000);
