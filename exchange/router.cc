@@ -141,6 +141,10 @@ const std::vector<std::shared_ptr<History>>& Router::histories() const {
   return context_->histories;
 }
 
+void Router::shrink() {
+  context_->fields.shrink();
+}
+
 void Router::forget_histories() {
   context_->histories.clear();
 }

@@ -128,6 +128,8 @@ class Router {
   const std::vector<std::shared_ptr<History>>& histories() const;
   // Lets go of them, so that an idle router does not keep the history of a deleted exchange.
   void forget_histories();
+  // Frees the working memory that a large message has left. Only route() may follow.
+  void shrink();
   // What the message of the last route() has found in deduplicating exchanges; null if it has met
   // none. Claims that nobody takes are released by the next route().
   std::shared_ptr<DeduplicationClaims> take_claims();

@@ -6,6 +6,8 @@
 #include <vector>
 #include <zlib.h>
 
+#include "protocol/base/large_scratch.h"
+
 namespace leveret::exchange {
 
 class CompressedBody::Inflater {
@@ -36,6 +38,7 @@ class CompressedBody::Inflater {
       const std::size_t produced = room - stream_.avail_out;
       data.remove_prefix(consumed);
       size_ += produced;
+      LargeScratch::note(size_);
       if (!budget.spend(kStepWork + consumed * kInputByteWork + produced)) return Result::kInvalid;
       if (size_ > bytes_max) return Result::kTooLarge;
       if (status == Z_STREAM_END) {
@@ -50,6 +53,8 @@ class CompressedBody::Inflater {
   }
 
   std::string_view text() const { return {buffer_.data(), size_}; }
+  // The buffer has room for one step beyond the text.
+  bool is_large() const { return buffer_.size() > LargeScratch::kKeptBytes + kStepBytes; }
 
  private:
   static constexpr std::size_t kStepBytes = 64 << 10;
@@ -97,6 +102,10 @@ CompressedBody::Result CompressedBody::decompress(std::string_view data, std::ui
                                                   config::rule::WorkBudget& budget) {
   if (!inflater_) inflater_ = std::make_unique<Inflater>();
   return inflater_->run(data, bytes_max, budget);
+}
+
+void CompressedBody::shrink() {
+  if (inflater_ && inflater_->is_large()) inflater_.reset();
 }
 
 std::string_view CompressedBody::text() const {

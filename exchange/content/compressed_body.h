@@ -27,6 +27,8 @@ class CompressedBody {
                     config::rule::WorkBudget& budget);
   // Valid until the next decompress(). REQUIRES: the last result was kComplete.
   std::string_view text() const;
+  // Frees the buffer if a body has made it large. Only decompress() may follow.
+  void shrink();
 
  private:
   class Inflater;

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/base/large_scratch.h"
+
 namespace leveret::exchange {
 
 using config::rule::Field;
@@ -23,6 +25,7 @@ class JsonBody::Reader {
     if (padded_.size() < size_ + simdjson::SIMDJSON_PADDING) {
       padded_.resize(size_ + simdjson::SIMDJSON_PADDING);
       decoded_.resize(size_);
+      LargeScratch::note(size_);
     }
     std::copy(fence.begin(), fence.end(), std::copy(text.begin(), text.end(), padded_.data()));
     // The padding is cleared, so that bytes of the previous text are not parsed as part of this
@@ -35,6 +38,7 @@ class JsonBody::Reader {
   }
 
   bool has_error() const { return has_error_; }
+  bool is_large() const { return decoded_.size() > LargeScratch::kKeptBytes; }
 
   Value find(const Field& field, WorkBudget& budget) {
     if (!is_json_) return {};
@@ -322,6 +326,10 @@ void JsonBody::open(std::string_view text, WorkBudget& budget) {
   // Programs in C send the end of their string, or the rest of their buffer.
   while (text.ends_with('\0')) text.remove_suffix(1);
   reader_->open(text);
+}
+
+void JsonBody::shrink() {
+  if (reader_ && reader_->is_large()) reader_.reset();
 }
 
 bool JsonBody::has_error() const {

@@ -33,6 +33,8 @@ class JsonBody {
   // See FieldSource::list_members(). Returns false after a syntax error.
   bool list_members(const config::rule::Field& field, std::size_t steps,
                     config::rule::WorkBudget& budget, config::rule::MemberVisitor& visitor);
+  // Frees the buffers if a text has made them large. Only open() may follow.
+  void shrink();
 
  private:
   class Reader;

@@ -16,6 +16,8 @@ class LargeJson {
   config::rule::Value find(std::string_view text, const config::rule::Field& field);
   // How far the last find() has read.
   std::size_t bytes_read() const { return at_; }
+  // See JsonBody::shrink().
+  void shrink() { decoder_.shrink(); }
 
  private:
   bool enter_member(std::string_view name);

@@ -5,6 +5,7 @@
 #include "config/rule/text_functions.h"
 #include "exchange/content/binary_json.h"
 #include "protocol/amqp10/stored_form.h"
+#include "protocol/base/large_scratch.h"
 #include "protocol/properties.h"
 #include "protocol/utf8.h"
 
@@ -20,6 +21,14 @@ bool is_empty_or_scalar(std::string_view json) {
 }
 
 }  // namespace
+
+void MessageBody::shrink() {
+  forget();
+  is_chosen_ = has_used_json_ = false;
+  json_.shrink();
+  compressed_.shrink();
+  if (converted_.capacity() > LargeScratch::kKeptBytes) std::string().swap(converted_);
+}
 
 config::rule::Value MessageBody::bytes(Budget& budget) {
   if (!std::exchange(is_chosen_, true)) problem_ = choose_bytes(budget);

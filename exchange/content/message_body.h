@@ -27,6 +27,9 @@ class MessageBody {
     forget_forms();
   }
 
+  // As forget(), and frees the buffers that a large body has left.
+  void shrink();
+
   // See MessageFields::show(). Returns false if the values that were read before are now invalid.
   bool show(const RouteRequest& request, std::uint64_t bytes_max, bool decompresses) {
     request_ = &request;

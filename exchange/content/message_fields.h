@@ -29,6 +29,13 @@ class MessageFields final : public config::rule::FieldSource {
     elements_.clear();
   }
 
+  // As forget(), and frees the buffers that a large message has left.
+  void shrink() {
+    forget();
+    body_.shrink();
+    amqp10_.reset();
+  }
+
   // Must be called before the rules of each exchange are evaluated. `request` must stay valid while
   // get() is used. With `decompresses`, rules see a compressed body decompressed, and
   // `body_bytes_max` applies to the decompressed size.

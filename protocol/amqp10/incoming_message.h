@@ -22,9 +22,10 @@ class IncomingMessage {
   // large, and the caller must refuse the message.
   [[nodiscard]] MessageError convert(const Sections& sections, std::uint32_t frame_max,
                                      StoredForm* out);
+  // convert() does this too. It ends the life of the last result.
+  void release_large_buffers();
 
  private:
-  void release_large_buffers();
   void store_body(const Sections& sections, Trailer* trailer, StoredForm* out);
   BasicProperties project_properties(const Sections& sections);
   // Returns false, with an incomplete table, as soon as the table exceeds `table_bytes_max`.

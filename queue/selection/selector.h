@@ -42,6 +42,8 @@ class FieldReader {
                                               const config::rule::Field& /*field*/) {
     return {};
   }
+  // Frees the working memory that a large message has left. No message is open afterwards.
+  virtual void shrink() {}
 
   // `units` are those of config::rule::WorkBudget, about a nanosecond each.
   void spend(std::uint64_t units) { spent_ += units; }

@@ -105,6 +105,7 @@ void RecordBatch::clear() {
   bytes_ = 0;
   if (buffer_.capacity() > kKeepBytes) {
     std::string().swap(buffer_);
+    std::vector<Record>().swap(records_);
   } else {
     buffer_.clear();
   }

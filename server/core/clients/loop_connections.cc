@@ -156,6 +156,7 @@ void LoopConnections::tick() {
     connection->on_tick();
   }
   counters_.send_exchange_counts(loop_);
+  loop_.take(Step::kShrink);
   tick_due_ = loop_.now() + kTick;
   loop_.call_at(tick_due_, [this](Loop&) { tick(); });
 }

@@ -62,6 +62,8 @@ class GatherTable {
   void drop_abandoned(std::size_t most, const std::function<bool(GatherRequester&)>& is_gone);
   // The caller could not deliver an answer.
   void count_dropped_answer() { ++counts_.dropped_answers; }
+  // Frees the working memory that a large reply has left.
+  void shrink() { fields_.shrink(); }
 
   std::size_t size() const { return by_token_.size(); }
   GatherCounts counts() const;

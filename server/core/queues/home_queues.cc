@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "protocol/base/large_scratch.h"
 #include "server/core/durability/turn_journal.h"
 #include "server/core/queues/delivery/message_field_reader.h"
 #include "server/core/queues/discards/discard_keeper.h"
@@ -48,6 +49,12 @@ HomeQueues::HomeQueues(Loop& loop, OnIdle on_idle, QueueWatcher* watcher)
     waiting_queues_.admit();
     if (keeper_) keeper_->proceed();
     budget_.close_claims();
+  });
+  loop.at(Step::kShrink, [this] {
+    field_reader_->shrink();
+    std::erase_if(idle_effects_, [](const auto& effects) {
+      return effects->capacity() * sizeof(queue::Effect) > LargeScratch::kKeptBytes;
+    });
   });
   loop.at(Step::kCloseQueues, [this] {
     for_each([this](QueueHost& host) {

@@ -181,6 +181,7 @@ bool Channel::settle(SettleKind kind, std::uint64_t tag, bool multiple) {
   if (!queue_first) update_global_pause();
   consumers_.settle(kind, entries);
   if (queue_first) update_global_pause();
+  if (multiple) ClientConsumers::shrink(&entries);
   return true;
 }
 

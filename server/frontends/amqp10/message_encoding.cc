@@ -1,8 +1,10 @@
 #include "server/frontends/amqp10/message_encoding.h"
 
 #include <fmt/format.h>
+#include <utility>
 
 #include "protocol/amqp10/outgoing_message.h"
+#include "protocol/base/large_scratch.h"
 #include "queue/message/amqp10_message.h"
 #include "server/frontends/amqp10/connection.h"
 
@@ -22,6 +24,11 @@ std::optional<MessagePieces> encode_for(OutgoingLink& link, const queue::Message
        .wall_ms =
            link.connection().agreement().is_qpid_jms ? link.connection().loop().wall_ms() : 0,
        .acquired_count = attempts.delivery_count});
+  if (encoded.before.size() > LargeScratch::kKeptBytes) {
+    Loop& loop = link.connection().loop();
+    loop.call_at(loop.now(),
+                 [](Loop&) { const wire::OutgoingMessage freed = std::exchange(encoder, {}); });
+  }
   const std::uint64_t limit = link.max_message_size();
   if (limit == 0 || encoded.size() <= limit)
     return MessagePieces{encoded.before, encoded.payload, encoded.after};

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "protocol/amqp10/incoming_message.h"
+#include "protocol/base/large_scratch.h"
 #include "protocol/limits.h"
 #include "protocol/utf8.h"
 #include "server/frontends/amqp10/link_kinds.h"
@@ -144,6 +145,10 @@ ErrorResult PublisherLink::find_route(const wire::Sections& sections) {
 
 void PublisherLink::publish_message(const IncomingDelivery& delivery, bool may_declare) {
   thread_local wire::IncomingMessage converter;
+  if (delivery.payload.size() > LargeScratch::kKeptBytes) {
+    Loop& loop = connection().loop();
+    loop.call_at(loop.now(), [](Loop&) { converter.release_large_buffers(); });
+  }
   wire::Sections sections;
   wire::StoredForm stored;
   wire::MessageError invalid = wire::parse_sections(delivery.payload, &sections);

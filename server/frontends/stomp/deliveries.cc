@@ -91,8 +91,10 @@ Handled Deliveries::on_settlement(const wire::Frame& frame) {
   if (const auto unknown = take(settlement.delivery, &settling_)) return session_.refuse(*unknown);
   session_.note_settlement(session_.channel().unacked().size());
   session_.channel().settle(settlement.kind, settling_);
+  const QueueId queue = settling_.front().queue;
+  ClientConsumers::shrink(&settling_);
   if (settlement.kind == SettleKind::kAck) return session_.complete();
-  complete_after(settling_.front().queue);
+  complete_after(queue);
   return Handled::kDone;
 }
 

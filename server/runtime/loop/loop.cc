@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "protocol/base/large_scratch.h"
 #include "protocol/base/thread.h"
 #include "server/runtime/loop/reactor.h"
 
@@ -122,7 +123,19 @@ bool Loop::finish_turn() {
     for (const auto& work : steps_[step]) work();
   }
   in_turn_ = false;
+  if (LargeScratch::take_note()) [[unlikely]]
+    shrink_soon();
   return std::any_of(busy_.begin(), busy_.end(), [](const auto& busy) { return busy(); });
+}
+
+void Loop::shrink_soon() {
+  // A steady flow of large messages allocates its buffers only this often.
+  constexpr MonotonicMs kKeptMs = 50;
+  if (std::exchange(shrinks_soon_, true)) return;
+  call_at(now_ + kKeptMs, [this](Loop&) {
+    shrinks_soon_ = false;
+    take(Step::kShrink);
+  });
 }
 
 void Loop::take(Step step) {

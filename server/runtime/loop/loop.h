@@ -148,6 +148,7 @@ class Loop {
   bool finish_turn();
   void take_mail();
   void deliver(std::vector<Mail>&& mails);
+  void shrink_soon();
   // Until the next timer; -1: there is none.
   int sleep_ms() const;
 
@@ -171,6 +172,7 @@ class Loop {
 
   MonotonicMs now_;
   bool in_turn_ = false;
+  bool shrinks_soon_ = false;
   bool has_more_events_ = false;  // serve_sockets() has stopped at its limit
   int polls_to_skip_ = 0;
   Traffic traffic_;

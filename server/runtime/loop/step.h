@@ -18,6 +18,9 @@ enum class Step : std::uint8_t {
   kSend,     // the loop sends the mail that it has collected
   kEnd,      // the journal has the last records synced; sessions that have ended go
 
+  // Twice a second, and soon after LargeScratch::note(). No message is being handled.
+  kShrink,  // parts free the working memory that a large message or a burst has left
+
   // Once, after the last turn.
   kCloseQueues,
   kCloseJournal,

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "config/rule/expression.h"
+#include "protocol/base/large_scratch.h"
 #include "server/core/clients/connection.h"
 #include "server/core/clients/consume/ack_timeouts.h"
 #include "server/core/clients/consume/delivery_settlement.h"
@@ -138,6 +139,10 @@ class ClientConsumers : public ListedChannel {
 
   // Settlements. The protocol takes entries from unacked(), and passes them to settle() or defer().
 
+  // Frees a list that is kept for the next settlement, if this one has made it large.
+  static void shrink(Entries* entries) {
+    if (entries->capacity() * sizeof(Entry) > LargeScratch::kKeptBytes) Entries().swap(*entries);
+  }
   UnackedDeliveries& unacked() { return unacked_; }
   [[gnu::always_inline]] void settle(Kind kind, Entries& entries) {
     if (kind == Kind::kAck) counts_[Count::kAck] += entries.size();

@@ -41,6 +41,7 @@ LoopGathers::LoopGathers(Loop& loop, std::shared_ptr<GatherUsage> usage)
     : loop_(loop), table_(std::move(usage)) {
   expiry_timer_.emplace(loop, [this] { expire(); });
   abandonment_timer_.emplace(loop, [this] { drop_abandoned(); });
+  loop.at(Step::kShrink, [this] { table_.shrink(); });
   // Timers must be cancelled on the loop's thread, and another thread destroys the parts.
   loop.at(Step::kCloseQueues, [this] {
     expiry_timer_.reset();

@@ -24,6 +24,10 @@ class MessageFieldReader final : public queue::FieldReader {
   bool has_refused_large_body() override {
     return fields_.body_problem() == exchange::ReadProblem::kTooLarge;
   }
+  void shrink() override {
+    fields_.shrink();
+    large_json_.shrink();
+  }
 
  private:
   exchange::RouteRequest request_;

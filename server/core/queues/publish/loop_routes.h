@@ -34,7 +34,9 @@ struct VhostView {
 class LoopRoutes {
  public:
   // `node`: the broker's name, for trace messages.
-  explicit LoopRoutes(Loop& loop, std::string node = "") : loop_(loop), node_(std::move(node)) {}
+  explicit LoopRoutes(Loop& loop, std::string node = "") : loop_(loop), node_(std::move(node)) {
+    loop.at(Step::kShrink, [this] { router_.shrink(); });
+  }
 
   const std::string& node() const { return node_; }
   std::size_t vhost_count() const { return vhosts_.size(); }
