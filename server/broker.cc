@@ -63,12 +63,11 @@ namespace {
 
 constexpr std::size_t kLinkLoopsMax = 4;
 
-// One loop carries more than a core's worth of clients; a second one on a machine that also runs
-// the kernel's network stack and the clients costs hand-overs without gaining throughput.
-std::uint16_t choose_loop_count(std::uint16_t configured) {
-  if (configured != 0) return configured;
-  const unsigned cores = available_processors();
-  return static_cast<std::uint16_t>(cores <= 2 ? 1 : std::min(cores, 64u));
+std::uint16_t choose_loop_count(const config::Settings& settings) {
+  if (settings.loops != 0) return settings.loops;
+  const std::uint64_t memory = available_memory();
+  return default_loop_count(available_processors(), plan_memory(settings.limits, memory).watermark,
+                            memory);
 }
 
 // A session adds EXTERNAL once it has seen a client certificate.
@@ -137,7 +136,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       source_(std::move(source)),
       replication_(std::move(replication)),
       credentials_(configuration_.settings, clock),
-      loops_(choose_loop_count(configuration_.settings.loops), clock),
+      loops_(choose_loop_count(configuration_.settings), clock),
       login_services_(clock) {
   const config::Settings& settings = configuration_.settings;
   const MemoryPlan memory = plan_memory(settings.limits, available_memory());
