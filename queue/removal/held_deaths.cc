@@ -67,6 +67,7 @@ void HeldDeaths::review_pause() {
     // Clients wait until their rejections are stored, so more rejections must not keep coming.
     held->pauses_queue = held->room == Room::kSoon && !held->awaits_page &&
                          (held->settled > 0 || held->memory() > kWaitingBytesMax);
+    if (held->retry_at == kNever && !only_awaits_disk()) held->retry_at = 0;
   }
   parts_.consumers.set_queue_paused(parts_.settings.paused || pauses_queue());
 }
@@ -118,15 +119,20 @@ bool HeldDeaths::release_death(Death death, bool asks, Effects* effects) {
 }
 
 void HeldDeaths::release(MonotonicMs now, Effects* effects) {
-  constexpr MonotonicMs kSpacePollMs = 100;
+  constexpr MonotonicMs kRetryMs = 100;
   auto& deaths = waiting_->deaths;
   waiting_->awaits_page = false;
   while (!deaths.empty() && release_death(deaths.front(), /*asks=*/true, effects))
     deaths.pop_front();
-  waiting_->retry_at = now + kSpacePollMs;
+  waiting_->retry_at = now + kRetryMs;
   waiting_->last_seq = parts_.last_seq;
   if (deaths.empty()) waiting_.reset();
   review_pause();
+  if (waiting_ && only_awaits_disk()) waiting_->retry_at = kNever;
+}
+
+bool HeldDeaths::only_awaits_disk() const {
+  return waiting_->room == Room::kNoDisk && parts_.settings.dead_letter_exchange;
 }
 
 }  // namespace leveret::queue

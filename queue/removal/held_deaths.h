@@ -69,6 +69,8 @@ class HeldDeaths {
 
  private:
   Room claim_room(const Message& message, DeadLetterReason reason);
+  // The queue's owner then calls on_timer() when there is room.
+  bool only_awaits_disk() const;
   // Returns false if the message may die now.
   bool hold_death(const Message& message, Death death);
   // Returns false if there is still no room.

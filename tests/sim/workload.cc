@@ -220,8 +220,9 @@ void Workload::drain() {
   trace("drain");
   life_.settle_down();
   for (int round = 0; round < 10000; ++round) {
-    // Dead letters that have waited for disk space are retried by a timer.
     if (plan_.selects || round >= 100) clock_.advance(300);
+    // The broker's regular check of the disk wakes the dead letters that wait for space.
+    if (round >= 100) life_.store().budget().note_free(UINT64_MAX / 4, 0);
     for (const QueuePlan& queue : plan_.queues) {
       Clients& clients = *life_.clients(queue.name);
       life_.turn(queue.loop, [&] {

@@ -1,9 +1,53 @@
 #include "queue/store/disk/disk_budget.h"
 
 #include <algorithm>
+#include <array>
+#include <cstddef>
 #include <utility>
 
 namespace leveret::queue::store {
+namespace {
+
+// The rule for every write, in DiskBudget::fits(): it fits if space that the journal has prepared
+// takes it, or if the disk keeps a floor of free bytes besides all claims. The table has the terms.
+struct DiskTerms {
+  enum class Prepared : std::uint8_t {
+    kNothing,     // It does not go to the journal.
+    kSmall,       // The file ahead always takes a small message.
+    kNextFile,    // unless a writer has found the disk full
+    kEitherFile,  // also half of the room in the current file
+    kLastRoom,    // the same, even on a full disk
+    kMargin,      // A few bytes fit anywhere. On a full disk, half a file stays for acks.
+  };
+  enum class Floor : std::uint8_t {
+    kJournalFile,    // for the acks that follow
+    kClaimsAndFile,  // The other claims count twice, as each may leave the rest of a file unused.
+    kStreams,        // a part of the alarm's limit
+    kNone,           // The write frees more than it takes, and a failed attempt loses nothing.
+  };
+  Prepared prepared;
+  Floor floor;
+  bool stops_when_full;
+};
+
+const DiskTerms& terms_of(DiskUse use) {
+  using enum DiskTerms::Prepared;
+  using enum DiskTerms::Floor;
+  static constexpr std::array<DiskTerms, 8> kTerms{{
+      {kNextFile, kJournalFile, true},    // kOptional, within spare_bytes()
+      {kSmall, kJournalFile, false},      // kPublish
+      {kLastRoom, kClaimsAndFile, true},  // kCommit
+      {kNothing, kStreams, false},        // kStream
+      {kNextFile, kJournalFile, true},    // kMove
+      {kMargin, kJournalFile, true},      // kReturn
+      {kNothing, kNone, false},           // kFreeingPages
+      {kEitherFile, kJournalFile, true},  // kFreeingRewrite
+  }};
+  static_assert(kTerms.size() == static_cast<std::size_t>(DiskUse::kFreeingRewrite) + 1);
+  return kTerms[static_cast<std::size_t>(use)];
+}
+
+}  // namespace
 
 void DiskBudget::note_free(std::uint64_t free, std::uint64_t limit) {
   // A larger limit is there for other programs, or to block publishers.
@@ -16,6 +60,35 @@ void DiskBudget::note_free(std::uint64_t free, std::uint64_t limit) {
   stream_floor_ = std::min(limit / 4, 4 * usual_file_bytes_);
   is_short_ = free < std::max(std::min(limit, kMoveFloorMax), 4 * usual_file_bytes_);
   is_very_short_ = free < std::min(limit / 2, kMoveFloorMax);
+  wake_waiters();
+}
+
+void DiskBudget::note_full(bool full) {
+  full_ += full ? 1 : -1;
+  if (!full) wake_waiters();
+}
+
+void DiskBudget::release(std::uint64_t bytes) {
+  claimed_ -= bytes;
+  wake_waiters();
+}
+
+void DiskBudget::when_room(DiskUse use, std::uint64_t bytes, std::function<void()> then) {
+  const Lock lock(mutex_);
+  waiters_.push_back({use, bytes, std::move(then)});
+  has_waiters_ = true;
+}
+
+void DiskBudget::wake_waiters() {
+  if (!has_waiters_) return;
+  std::vector<Waiter> woken;
+  {
+    const Lock lock(mutex_);
+    for (Waiter& waiter : std::exchange(waiters_, {}))
+      (has_room(waiter.use, waiter.bytes) ? woken : waiters_).push_back(std::move(waiter));
+    has_waiters_ = !waiters_.empty();
+  }
+  for (const Waiter& waiter : woken) waiter.then();
 }
 
 std::int64_t DiskBudget::spare_bytes() const {
@@ -28,60 +101,66 @@ Disk::Space DiskBudget::space() const {
   return found ? *found : Disk::Space{.free = UINT64_MAX};
 }
 
-bool DiskBudget::fits_journal(std::uint64_t total) const {
-  if (is_full()) return false;
-  if (total < journal_.next_room()) return true;
-  // A batch that does not fit into the next file gets one of its own.
-  const Disk::Space left = space();
-  return left.free > total + journal_.file_bytes() && left.file_max / 2 > total;
-}
-
-bool DiskBudget::fits_commit(std::uint64_t bytes, std::uint64_t total) const {
-  // With copy-on-write, the room in a file may not exist. A complete reserve can lend this much,
-  // and keeps the rest for acknowledgements.
-  constexpr std::uint64_t kLentBytes = std::uint64_t{64} * 1024;
-  if (total <= std::max(journal_.room() / 2, journal_.next_room()) &&
-      (!copies_on_write_ || (total <= kLentBytes && journal_.reserve().whole())))
-    return true;
-  if (is_full()) return false;
-  // The other claims count twice, because each may leave the rest of a file unused.
-  const Disk::Space left = space();
-  return left.free / left.copies > 2 * total - bytes + journal_.file_bytes() &&
-         left.file_max / 2 > total;
-}
-
 std::uint64_t DiskBudget::written_at_most(DiskUse use, std::uint64_t bytes) const {
   // A saved state writes a message that is under way once more; see HeldRecords. The next journal
   // file always has room for twice a small amount.
   return use == DiskUse::kMove && !is_small(bytes) ? 2 * bytes : bytes;
 }
 
-bool DiskBudget::fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) const {
-  switch (use) {
-    case DiskUse::kOptional:
-      // It is written twice: to the journal, and to a page.
-      return std::cmp_less(2 * (optional_bytes_ + bytes), spare_bytes()) && fits_journal(total);
-    case DiskUse::kPublish: {
-      if (is_small(bytes)) return true;
-      const Disk::Space left = space();
-      return left.free > total + journal_.file_bytes() && left.file_max / 2 > bytes;
-    }
-    case DiskUse::kCommit:
-      return fits_commit(bytes, total);
-    case DiskUse::kStream:
-      return space().free > total + stream_floor_;
-    case DiskUse::kMove:
-      return fits_journal(written_at_most(use, total));
-    case DiskUse::kReturn:
+bool DiskBudget::fits_prepared(DiskUse use, std::uint64_t bytes, std::uint64_t batch) const {
+  using enum DiskTerms::Prepared;
+  // With copy-on-write, the room in a file may not exist. A complete reserve can lend this much,
+  // and keeps the rest for acknowledgements.
+  constexpr std::uint64_t kLentBytes = std::uint64_t{64} * 1024;
+  switch (terms_of(use).prepared) {
+    case kNothing:
+      break;
+    case kSmall:
+      return is_small(bytes);
+    case kNextFile:
+      return !is_full() && batch < journal_.next_room();
+    case kEitherFile:
+      return batch <= journal_.room() / 2 || (!is_full() && batch < journal_.next_room());
+    case kLastRoom:
+      return batch <= std::max(journal_.room() / 2, journal_.next_room()) &&
+             (!copies_on_write_ || (batch <= kLentBytes && journal_.reserve().whole()));
+    case kMargin:
       return !is_full() || journal_.room() > journal_.file_bytes() / 2;
-    case DiskUse::kFreeingPages:
-      if (!is_small(total - bytes)) return space().free > 2 * total;
-      // Shared bodies take far less than `bytes`, and a failed attempt loses nothing.
-      return space().free > std::min(bytes, journal_.file_bytes() / 2);
-    case DiskUse::kFreeingRewrite:
-      return total <= journal_.room() / 2 || fits_journal(total);
   }
   return false;
+}
+
+std::uint64_t DiskBudget::free_bytes_needed(DiskUse use, std::uint64_t bytes, std::uint64_t batch,
+                                            const Disk::Space& left) const {
+  using enum DiskTerms::Floor;
+  switch (terms_of(use).floor) {
+    case kJournalFile:
+      return batch + journal_.file_bytes();
+    case kClaimsAndFile:
+      return (2 * batch - bytes + journal_.file_bytes()) * left.copies;
+    case kStreams:
+      return batch + stream_floor_;
+    case kNone:
+      break;
+  }
+  // Shared bodies take far less than `bytes`, so this only protects large claims of others.
+  return is_small(batch - bytes) ? std::min(bytes, journal_.file_bytes() / 2) : 2 * batch;
+}
+
+bool DiskBudget::fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) const {
+  // It is written twice: to the journal, and to a page.
+  if (use == DiskUse::kOptional && !std::cmp_less(2 * (optional_bytes_ + bytes), spare_bytes()))
+    return false;
+  const DiskTerms& terms = terms_of(use);
+  const std::uint64_t batch = written_at_most(use, total);
+  if (fits_prepared(use, bytes, batch)) return true;
+  if (terms.stops_when_full && is_full()) return false;
+  const Disk::Space left = space();
+  // A batch that does not fit into the next journal file gets one of its own.
+  if (terms.prepared != DiskTerms::Prepared::kNothing &&
+      left.file_max / 2 <= (use == DiskUse::kPublish ? bytes : batch))
+    return false;
+  return left.free > free_bytes_needed(use, bytes, batch, left);
 }
 
 bool DiskBudget::has_room(DiskUse use, std::uint64_t bytes) const {
@@ -98,7 +177,8 @@ bool DiskBudget::claim(DiskUse use, std::uint64_t bytes) {
   const bool needs_file = use != DiskUse::kPublish && headroom_ < kSafeHeadroom;
   if (!fits(use, bytes, total) ||
       (needs_file && !journal_.set_aside(written_at_most(use, unwritten)))) {
-    release(bytes);
+    // This wakes nobody, or a waiter whose claim fails would wake itself.
+    claimed_ -= bytes;
     if (!is_small(bytes)) give_back_space();
     return false;
   }

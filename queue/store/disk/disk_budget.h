@@ -2,7 +2,10 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
+#include <vector>
 
+#include "protocol/base/mutex.h"
 #include "queue/store/disk/disk.h"
 #include "queue/store/journal.h"
 
@@ -35,7 +38,7 @@ class DiskBudget {
   // The result of each check of the disk alarm, in bytes. One thread at a time.
   void note_free(std::uint64_t free, std::uint64_t limit);
   // A writer that finds no space says so, and again when it does.
-  void note_full(bool full) { full_ += full ? 1 : -1; }
+  void note_full(bool full);
   bool is_full() const { return full_ > 0; }
   // The journal should then keep no old files.
   bool is_short() const { return is_short_ || is_full(); }
@@ -55,7 +58,10 @@ class DiskBudget {
   bool is_small(std::uint64_t bytes) const { return bytes < journal_.file_bytes() / 2; }
   // As has_room(), and the bytes then count until release().
   bool claim(DiskUse use, std::uint64_t bytes);
-  void release(std::uint64_t bytes) { claimed_ -= bytes; }
+  void release(std::uint64_t bytes);
+  // Calls then() once, in the first note_free(), note_full() or release() that finds has_room().
+  // That may be on any thread, so then() should only post to its own. It claims nothing.
+  void when_room(DiskUse use, std::uint64_t bytes, std::function<void()> then);
   std::uint64_t claimed() const { return claimed_; }
   // Frees what the journal has set aside for claims, if all of them are released.
   void give_back_space();
@@ -66,12 +72,21 @@ class DiskBudget {
   bool writes_pages() const { return page_writes_ > 0; }
 
  private:
+  struct Waiter {
+    DiskUse use;
+    std::uint64_t bytes;
+    std::function<void()> then;
+  };
+
+  void wake_waiters();
   Disk::Space space() const;
   std::uint64_t written_at_most(DiskUse use, std::uint64_t bytes) const;
   // `total` includes `bytes`.
   bool fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) const;
-  bool fits_commit(std::uint64_t bytes, std::uint64_t total) const;
-  bool fits_journal(std::uint64_t total) const;
+  // `batch`: what the write and all claims take together.
+  bool fits_prepared(DiskUse use, std::uint64_t bytes, std::uint64_t batch) const;
+  std::uint64_t free_bytes_needed(DiskUse use, std::uint64_t bytes, std::uint64_t batch,
+                                  const Disk::Space& left) const;
 
   Disk& disk_;
   Journal& journal_;
@@ -85,6 +100,9 @@ class DiskBudget {
   std::atomic<bool> is_very_short_{false};
   std::atomic<std::uint64_t> optional_bytes_{0};  // claimed since note_free()
   std::atomic<std::uint64_t> claimed_{0};
+  std::atomic<bool> has_waiters_{false};
+  Mutex mutex_;
+  std::vector<Waiter> waiters_ LV_GUARDED_BY(mutex_);
 };
 
 }  // namespace leveret::queue::store

@@ -48,14 +48,29 @@ queue::Room LoopBudget::claim_dead_letter(const queue::Message& message,
   // A few small letters never wait for the work of others.
   constexpr std::uint64_t kAlwaysBytes = std::uint64_t{64} * 1024;
   const queue::store::DiskBudget& disk = disk_budget_of(loop_);
-  if (disk.is_full()) return queue::Room::kNoDisk;
+  if (disk.is_full()) return await_disk(queue::memory_of(message));
   if (window_bytes_ + message.image_size() > kAlwaysBytes &&
       !has_window(reason != queue::DeadLetterReason::kExpired))
     return queue::Room::kSoon;
   if (claim(queue::store::DiskUse::kMove, message)) return queue::Room::kYes;
   return disk.has_room_without_claims(queue::store::DiskUse::kMove, queue::memory_of(message))
              ? queue::Room::kSoon
-             : queue::Room::kNoDisk;
+             : await_disk(queue::memory_of(message));
+}
+
+queue::Room LoopBudget::await_disk(std::uint64_t bytes) {
+  // Room for a smaller letter comes first, and then all queues try again.
+  if (!disk_waits_.empty() && *disk_waits_.begin() <= bytes) return queue::Room::kNoDisk;
+  disk_waits_.insert(bytes);
+  const Task resume = [this, bytes](Loop&) {
+    disk_waits_.erase(bytes);
+    for (const QueueId& id : std::exchange(without_disk_, {})) {
+      if (QueueHost* host = queues_of(loop_).find(id)) host->on_timer();
+    }
+  };
+  disk_budget_of(loop_).when_room(queue::store::DiskUse::kMove, bytes,
+                                  [&loop = loop_, resume] { loop.post(resume); });
+  return queue::Room::kNoDisk;
 }
 
 bool LoopBudget::claim_rewrite(const queue::Message& message, bool frees_file) {
@@ -95,6 +110,7 @@ void LoopBudget::note_held(QueueHost& host) {
   loop_.assert_home();
   constexpr std::uint64_t kCrowdedBytes = std::uint64_t{128} * 1024;
   const queue::HeldDeaths::Waiting& held = *host.core().held_deaths().waiting();
+  if (held.room == queue::Room::kNoDisk) without_disk_.insert(host.id());
   if (held.room != queue::Room::kSoon) return;
   if (held.settled > 0 && !fences_.contains(host.id()))
     fences_[host.id()] = queues_of(loop_).dead_letters().begin_hold();

@@ -66,6 +66,8 @@ class LoopBudget final : public queue::Budget {
     std::uint64_t window_bytes = 0;
   };
 
+  // Returns Room::kNoDisk.
+  queue::Room await_disk(std::uint64_t bytes);
   void resume_listed();
   void release_when_durable();
   void watch_target(const QueueId& source, const QueueId& target);
@@ -78,6 +80,8 @@ class LoopBudget final : public queue::Budget {
   std::set<QueueId> listed_;                         // the same queues
   std::set<QueueId> crowded_;                        // those of them that hold publishers
   std::map<QueueId, std::function<void()>> fences_;  // results of DeadLetters::begin_hold()
+  std::set<QueueId> without_disk_;
+  std::set<std::uint64_t> disk_waits_;  // the sizes that DiskBudget::when_room() has been given
   bool is_due_ = false;
 };
 
