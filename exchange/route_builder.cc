@@ -50,6 +50,15 @@ bool has_ambiguous_argument(std::string_view arguments) {
   return false;
 }
 
+// A matcher has its own form of the arguments, and a topic tree has a node for each word.
+std::size_t variable_bytes_of(const BindingRecord& record) {
+  constexpr std::size_t kBytesPerWord = 128;
+  const std::string_view key = record.routing_key.view();
+  const auto words = has_topics(record.source->routes_as) ? std::ranges::count(key, '.') : 0;
+  return key.size() + 3 * record.arguments.view().size() +
+         kBytesPerWord * static_cast<std::size_t>(words);
+}
+
 BoundKey bound_key(const BindingRecord& record) {
   return {record.routing_key,       record.arguments, record.destination->destination,
           record.destination->name, record.ordinal,   reinterpret_cast<std::uintptr_t>(&record)};
@@ -69,6 +78,7 @@ struct RouteBuilder::State {
   BypassedRules bypassed_rules;
   std::map<std::string, std::int64_t> ignored_rules;
   std::int64_t last_ordinal = 0;
+  std::size_t binding_bytes = 0;
 
   // As the next snapshot shows it.
   RouteTables tables;
@@ -132,6 +142,7 @@ BindingRecord* RouteBuilder::State::find_binding(const Binding& binding) const {
 void RouteBuilder::State::count_binding(const BindingRecord& record, int change) {
   MqttFilters::count_binding(record, change, &tables);
   bypassed_rules.count(record, change);
+  binding_bytes += static_cast<std::size_t>(change) * variable_bytes_of(record);
   if (record.has_extra_rule) tables.extra_rules += static_cast<std::size_t>(change);
   if (!record.ignores_rule) return;
   const auto at = ignored_rules.try_emplace(std::string(record.source->name.view())).first;
@@ -351,6 +362,10 @@ bool RouteBuilder::has_ambiguous_types(const Binding& binding) const {
 
 std::size_t RouteBuilder::binding_count() const {
   return state_->bindings.size();
+}
+
+std::size_t RouteBuilder::binding_bytes() const {
+  return state_->binding_bytes;
 }
 
 std::vector<Binding> RouteBuilder::own_with_rule_of(const Binding& binding) const {

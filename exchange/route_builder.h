@@ -71,6 +71,8 @@ class RouteBuilder {
   // Those with the same source, destination and key. It visits every binding of the destination.
   std::vector<Binding> bindings_like(const Binding& like) const;
   std::size_t binding_count() const;
+  // An estimate of the memory that the keys and the arguments of all bindings take.
+  std::size_t binding_bytes() const;
   // Whether this binding or one of its source has an argument whose type JSON does not preserve,
   // such as a 32-bit integer. If not, find() also finds every binding that is the same as JSON.
   bool has_ambiguous_types(const Binding& binding) const;

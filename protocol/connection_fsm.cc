@@ -123,6 +123,8 @@ ConnectionStep::Kind ConnectionFsm::unopened_channel(const Frame& frame, Buffer&
                                std::to_string(channel_max_) + ')'),
                 out, step);
   }
+  if (auto refusal = admit_channel_ ? admit_channel_() : std::nullopt)
+    return fail(std::move(*refusal), out, step);
   last_channel_ = &channels_[frame.channel];
   last_channel_id_ = frame.channel;
   write_method(out, frame.channel, ChannelOpenOk{});

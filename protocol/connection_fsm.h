@@ -2,10 +2,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 
 #include "protocol/amqp_error.h"
 #include "protocol/base/buffer.h"
@@ -99,6 +101,9 @@ class ConnectionFsm {
   // Before the first input. Lets start-ok and update-secret carry a secret of this size, whatever
   // frame_max is negotiated.
   void allow_secret_bytes(std::uint32_t bytes);
+  // It is asked last before each channel.open-ok. An error closes the connection.
+  using AdmitChannel = std::function<std::optional<AmqpError>()>;
+  void admit_channels_with(AdmitChannel admit) { admit_channel_ = std::move(admit); }
   // Writes connection.tune.
   void login_accepted(Buffer& out);
   // Writes connection.open-ok.
@@ -253,6 +258,7 @@ class ConnectionFsm {
   ChannelFsm* last_channel_ = nullptr;
   std::unordered_map<ChannelId, ChannelFsm> channels_;
   std::string client_properties_;
+  AdmitChannel admit_channel_;
 };
 
 }  // namespace leveret::protocol

@@ -29,7 +29,7 @@ module(core/events COLD loop process json)
 module(core/auth http net loop process json)
 module(core/credentials COLD auth net loop)
 module(core/rate_limits loop)
-module(core/alarms COLD loop process)
+module(core/alarms COLD loop process counters)
 module(core/durability loop process counters)
 module(core/gather counters json)
 module(core/queues gather durability loop process counters)
@@ -56,7 +56,7 @@ module(links/federation transfer link_loops amqp_client clients control events q
 
 module(management/statistics COLD mqtt retained replication clients control queues durability alarms auth loop process counters)
 module(management/ui COLD http json)
-module(management/diagnosis COLD mqtt replication ui statistics routers transfer shovels federation control queues durability net loop options)
+module(management/diagnosis COLD mqtt replication ui statistics routers transfer shovels federation clients control queues durability net loop options)
 module(management/api COLD mqtt retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
 module(management/prometheus COLD mqtt api diagnosis retained replication statistics federation clients control queues http loop counters)
 

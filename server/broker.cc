@@ -203,6 +203,7 @@ FilePlan Broker::load(config::StoredDefinitions& stored) {
   database_->avoid_store_ids(std::max(store_->store().last_id(), store_->streams().last_id()));
   control_loop().add_part<Routers>(control_loop().add_part<Control>(control_loop(), *database_));
   control_loop().add_part<Tails>(control());
+  alarms_->watch_objects(control().accounts);
   if (const auto& events = configuration_.settings.event_exchange; events.enabled)
     control().event_vhost = events.vhost;
   control().stores_non_durable = in_cluster();
@@ -393,6 +394,7 @@ std::vector<LowDisk> Broker::low_disks(std::uint64_t free, std::uint64_t limit) 
 
 void Broker::publish_alarm(const std::string& reason, bool memory_low) {
   emit_alarm_events(control_loop(), std::exchange(alarm_reason_, reason), reason);
+  holder_log_.note_alarm(control_loop(), memory_low, alarms_->state().disk_low);
   loops_.send_to_all(control_loop(), [reason, memory_low](Loop& loop) {
     paging_of(loop).set_alarm(!reason.empty(), memory_low);
     connections_of(loop).set_alarm(reason);

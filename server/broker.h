@@ -12,6 +12,7 @@
 #include "config/yaml/yaml_loader.h"
 #include "protocol/base/clock.h"
 #include "server/core/auth/login.h"
+#include "server/core/clients/holders.h"
 #include "server/core/credentials/credentials.h"
 #include "server/core/queues/vhost_bytes.h"
 #include "server/core/rate_limits/publish_rates.h"
@@ -165,6 +166,7 @@ class Broker {
   std::unique_ptr<RunningStore> store_;
   std::unique_ptr<config::MetadataDatabase> database_;
   std::unique_ptr<Alarms> alarms_;
+  HolderLog holder_log_;
   LoginServices login_services_;
   std::unique_ptr<Registry> registry_;
   std::unique_ptr<GuestRule> guest_rule_;

@@ -7,7 +7,9 @@
 #include <spdlog/spdlog.h>
 #include <utility>
 
+#include "queue/memory/memory_count.h"
 #include "queue/message/message.h"
+#include "server/core/counters/client_memory.h"
 #include "server/runtime/loop/loop.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
@@ -22,6 +24,13 @@ constexpr std::uint64_t kMegabyte = 1'000'000;
 bool same_nodes(const std::vector<LowDisk>& a, const std::vector<LowDisk>& b) {
   return std::is_permutation(a.begin(), a.end(), b.begin(), b.end(),
                              [](const LowDisk& x, const LowDisk& y) { return x.node == y.node; });
+}
+
+// STOMP's transactions and copied output hold messages that MemoryCount does not see.
+std::uint64_t memory_of_all_messages() {
+  const auto counted =
+      static_cast<std::uint64_t>(std::max<std::int64_t>(queue::MemoryCount::total(), 0));
+  return std::max(counted, TransactionShare::total()) + OutputCopyShare::total();
 }
 
 }  // namespace
@@ -43,7 +52,9 @@ std::uint64_t Alarms::disk_limit_of(const config::Limits& limits) {
 
 void Alarms::set_limits(const config::Limits& limits) {
   loop_.assert_home();
-  memory_limit_ = plan_memory(limits, available_memory()).watermark;
+  available_ = available_memory();
+  memory_limit_ = plan_memory(limits, available_).watermark;
+  objects_.alarm_at = memory_limit_;
   disk_space_.set_limit(disk_limit_of(limits));
 }
 
@@ -65,10 +76,10 @@ void Alarms::watch_memory() {
   // Fast publishers add about a megabyte in a millisecond.
   constexpr std::uint64_t kIntervalMinMs = 15;
   const std::uint64_t used = check_memory();
-  const auto pause =
-      memory_low_ ? kInterval.count()
-                  : static_cast<MonotonicMs>(std::clamp<std::uint64_t>(
-                        (memory_limit_ - used) / kMegabyte, kIntervalMinMs, kInterval.count()));
+  const auto pause = memory_low_ ? kInterval.count()
+                                 : static_cast<MonotonicMs>(std::clamp<std::uint64_t>(
+                                       (memory_limit_ - std::min(used, memory_limit_)) / kMegabyte,
+                                       kIntervalMinMs, kInterval.count()));
   if (disk_space_.low() || store_full_) disk_.reclaim_space();
   loop_.call_at(loop_.clock().now_ms() + pause, [this](Loop&) { watch_memory(); });
 }
@@ -81,13 +92,14 @@ std::uint64_t Alarms::check_memory() {
   std::uint64_t used = resident_memory();
   const auto messages =
       static_cast<std::uint64_t>(std::max<std::int64_t>(queue::Message::bytes_alive(), 0));
-  // Freed memory that the allocator keeps is not what publishers should wait for.
-  if (used >= memory_limit_ && messages < memory_limit_ / 4 * 3) {
+  if (needs_trim(used, messages)) {
     malloc_trim(0);
+    trimmed_at_ = now();
     used = resident_memory();
   }
   give_back_memory(used, messages);
-  if (memory_low_ == (used >= memory_limit_)) return used;
+  check_objects(used);
+  if (memory_low_ == (used >= objects_.alarm_at)) return used;
   memory_low_ = !memory_low_;
   if (memory_low_) {
     spdlog::warn("memory alarm: {} MiB in use, watermark {} MiB; publishers are blocked",
@@ -97,6 +109,36 @@ std::uint64_t Alarms::check_memory() {
   }
   publish();
   return used;
+}
+
+// Freed memory that the allocator keeps is no reason to block publishers or to refuse objects.
+bool Alarms::needs_trim(std::uint64_t used, std::uint64_t messages) const {
+  if (used < memory_limit_ || messages >= memory_limit_ / 4 * 3) return false;
+  // Publishers are at work below the alarm, and a trim holds them up.
+  constexpr std::chrono::seconds kTrimInterval{1};
+  return used >= objects_.alarm_at || now() - trimmed_at_ >= kTrimInterval;
+}
+
+void Alarms::check_objects(std::uint64_t used) {
+  if (accounts_ == nullptr) return;
+  ObjectMemory::Sample sample{memory_limit_, available_, used, memory_of_all_messages()};
+  const ObjectAccounts::List accounts = accounts_->all();
+  const ObjectAccount* largest = nullptr;
+  Held largest_kind = Held::kConnections;
+  for (const auto& account : accounts) {
+    for (const HeldKind& row : kHeldKinds) {
+      const std::uint64_t bytes = account->bytes(row.kind);
+      sample.objects += bytes;
+      if (bytes <= sample.largest_holder) continue;
+      sample.largest_holder = bytes;
+      largest = account.get();
+      largest_kind = row.kind;
+    }
+  }
+  const bool was_full = std::exchange(objects_, object_memory_.review(sample)).is_full;
+  for (const auto& account : accounts) account->set_ceiling(objects_.ceiling);
+  if (objects_.is_full && !was_full && largest != nullptr)
+    spdlog::warn("new objects are refused: {}", largest->ceiling_text(largest_kind));
 }
 
 void Alarms::give_back_memory(std::uint64_t used, std::uint64_t messages) {

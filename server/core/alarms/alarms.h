@@ -10,6 +10,7 @@
 #include "queue/store/disk/disk.h"
 #include "server/core/alarms/disk_space.h"
 #include "server/core/alarms/idle_memory.h"
+#include "server/core/alarms/object_memory.h"
 
 namespace leveret::server {
 
@@ -45,6 +46,8 @@ class Alarms {
   void on_disk_check(std::function<void(std::uint64_t, std::uint64_t)> call) {
     on_disk_check_ = std::move(call);
   }
+  // Before start(). The accounts must outlive it.
+  void watch_objects(ObjectAccounts& accounts) { accounts_ = &accounts; }
   void start();
   void set_limits(const config::Limits& limits);
   // The message store has no space for what publishers send: as if the disk were low on space.
@@ -60,10 +63,11 @@ class Alarms {
     bool disk_low = false;
     // The nodes of a cluster that cause the disk alarm. Empty: any alarm concerns this node.
     std::vector<LowDisk> low_disks = {};
+    std::uint64_t memory_alarm_at = 0;  // see ObjectMemory::Decision
   };
   State state() const {
     return {memory_limit_, disk_space_.limit(), memory_low_, disk_space_.low() || store_full_,
-            low_disks_};
+            low_disks_,    objects_.alarm_at};
   }
 
  private:
@@ -71,6 +75,10 @@ class Alarms {
   void watch_disk();
   // Returns the bytes in use.
   std::uint64_t check_memory();
+  // Whether the allocator should return its free memory before `used` is judged.
+  bool needs_trim(std::uint64_t used, std::uint64_t messages) const;
+  // Updates objects_ and the ceilings of the vhosts.
+  void check_objects(std::uint64_t used);
   void give_back_memory(std::uint64_t used, std::uint64_t messages);
   // When to look again.
   std::chrono::milliseconds check_disk();
@@ -88,6 +96,11 @@ class Alarms {
   std::vector<LowDisk> low_disks_;
   std::vector<LowDisk> last_found_;  // by the last check
   std::uint64_t memory_limit_ = 0;
+  std::uint64_t available_ = 0;
+  ObjectAccounts* accounts_ = nullptr;
+  ObjectMemory object_memory_;
+  ObjectMemory::Decision objects_;
+  std::chrono::steady_clock::time_point trimmed_at_;
   IdleMemory idle_memory_;
   DiskSpaceWatch disk_space_;
   bool disk_unknown_ = false;  // how much is free on it

@@ -19,6 +19,18 @@ namespace leveret::server {
 using protocol::make_error;
 using protocol::ReplyCode;
 
+namespace {
+
+// See ObjectAccount.
+std::uint64_t connection_extra_bytes(const Connection& connection) {
+  constexpr std::uint64_t kTlsBytes = 16'000;
+  ConnectionState state;
+  connection.describe_handshake(&state);
+  return state.client_properties.size() + (connection.peer().tls == nullptr ? 0 : kTlsBytes);
+}
+
+}  // namespace
+
 TracedClient ClientContext::traced_as(std::uint16_t channel) const {
   return {connection_.name(), user(), channel};
 }
@@ -72,11 +84,13 @@ void ClientContext::open_vhost(const std::string& vhost, std::string client_name
                             .client_name = client_name_,
                             .inner = connection_.kind() != ConnectionKind::kClient,
                             .listed = connection_.kind() != ConnectionKind::kRequest,
-                            .sole_id = std::move(sole_id)};
+                            .sole_id = std::move(sole_id),
+                            .extra_bytes = connection_extra_bytes(connection_)};
   using Answer = ConnectionLimits::Answer;
   const auto answered = [this, then = std::move(then)](const Answer& answer) {
     if (answer.error) return then(answer.error);
     user_channels_ = answer.user_channels;
+    objects_.open(answer.account);
     connection_.mark_open();
     then(std::nullopt);
   };

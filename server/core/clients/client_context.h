@@ -12,6 +12,7 @@
 
 #include "server/core/auth/identity.h"
 #include "server/core/clients/access/access_check.h"
+#include "server/core/clients/client_objects.h"
 #include "server/core/clients/connection_state.h"
 #include "server/core/clients/publish/publish_throttle.h"
 #include "server/core/queues/publish/loop_routes.h"
@@ -55,7 +56,8 @@ class ReadableQueue {
 // Lifetime: a member of its connection, and used on that connection's loop.
 class ClientContext {
  public:
-  ClientContext(Connection& connection, ConnectionId id) : connection_(connection), throttle_(id) {}
+  ClientContext(Connection& connection, ConnectionId id)
+      : connection_(connection), throttle_(id), objects_(connection) {}
 
   const Identity& identity() const { return identity_; }
   const std::string& user() const { return identity_.name; }
@@ -83,6 +85,8 @@ class ClientContext {
   bool may_own_queues() const { return may_own_queues_; }
   PublishThrottle& throttle() { return throttle_; }
   const PublishThrottle& throttle() const { return throttle_; }
+  ClientObjects& objects() { return objects_; }
+  const ClientObjects& objects() const { return objects_; }
 
   // The user's limit on channels across all connections; -1: none.
   std::int64_t channels_max() const { return channels_max_; }
@@ -175,6 +179,7 @@ class ClientContext {
   std::shared_ptr<const VhostView> vhost_;
   std::shared_ptr<const config::Rights> rights_;
   PublishThrottle throttle_;
+  ClientObjects objects_;
   // The user's open channels on all connections. Null for the broker's own connections.
   std::shared_ptr<std::atomic<std::int64_t>> user_channels_;
   std::shared_ptr<std::atomic<std::uint32_t>> congestion_;

@@ -23,6 +23,7 @@ void Connection::count(NodeCount which) const {
 void Connection::note_channel(ChannelId channel, bool opened) {
   loop_->assert_home();
   client_.count_channels(opened ? 1 : -1);
+  if (!opened) client_.objects().remove(Held::kChannels);
   count(opened ? NodeCount::kChannelCreated : NodeCount::kChannelClosed);
   emit(opened ? LifecycleEvent::Kind::kChannelCreated : LifecycleEvent::Kind::kChannelClosed,
        [channel](protocol::FieldTableBuilder& fields) { fields.int32("channel", channel.value); });

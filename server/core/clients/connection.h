@@ -18,6 +18,7 @@
 #include "server/core/clients/access/access_monitor.h"
 #include "server/core/clients/client_context.h"
 #include "server/core/clients/loop_connections.h"
+#include "server/core/clients/publish/open_transactions.h"
 #include "server/core/clients/recent_requests.h"
 #include "server/core/counters/client_memory.h"
 #include "server/core/events/lifecycle_events.h"
@@ -87,8 +88,16 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ClientContext& client() { return client_; }
   const ClientContext& client() const { return client_; }
   AccessMonitor& access_monitor() { return access_monitor_; }
-  // The sum of its PublishTransactions.
-  TransactionShare& transaction_memory() { return transaction_memory_; }
+  // REQUIRES: it has a vhost.
+  OpenTransactions& open_transactions() {
+    if (!open_transactions_) open_transactions_ = std::make_unique<OpenTransactions>(*this);
+    return *open_transactions_;
+  }
+  bool has_used_transactions() const { return open_transactions_ != nullptr; }
+  std::uint64_t transaction_bytes() const {
+    return open_transactions_ ? open_transactions_->bytes() : 0;
+  }
+  virtual std::uint64_t unread_output_bytes() const { return 0; }
   // The client's request causes a direct reply or a return, which no queue can hold back.
   virtual void note_adds_replies() {}
 
@@ -129,6 +138,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
     interrupted_ = true;
     close_by_server(error);
   }
+  // After close_by_server(): frees the connection without waiting for the client's answer.
+  virtual void stop_lingering() {}
   // Fills in the protocol, the mechanism, the client's properties and the negotiated limits, as far
   // as the handshake has got. Unlike report(), it works in every phase.
   virtual void describe_handshake(ConnectionState* /*state*/) const {}
@@ -241,6 +252,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void emit(LifecycleEvent::Kind kind, AddFields add_fields) const;
   void add_address_fields(protocol::FieldTableBuilder& fields) const;
   // Counts a channel that was opened or closed, also for the user's limit, and emits its event.
+  // ClientObjects::add() must have admitted it.
   void note_channel(ChannelId channel, bool opened);
 
  protected:
@@ -298,7 +310,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ServiceOutage auth_outage_;
   // The exchange of a message that waits for the auth service, and cannot be refused.
   std::unique_ptr<std::string> unchecked_publish_;
-  TransactionShare transaction_memory_;
+  std::unique_ptr<OpenTransactions> open_transactions_;
   std::vector<std::pair<std::uint16_t, std::string>> left_auto_delete_;
   LoopSet returned_to_;  // since the last fence_returned()
   LoopSet rejected_at_;  // since the last fence() on each

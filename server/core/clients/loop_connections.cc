@@ -20,6 +20,8 @@ namespace {
 // How often connections look at their heartbeats and time-outs: a quarter of the shortest heartbeat
 // would be exact enough; half a second costs nothing.
 constexpr MonotonicMs kTick = 500;
+// A memory alarm that lasts this long will not end by paging.
+constexpr MonotonicMs kTransactionAlarmMs = 10'000;
 
 bool has_same_backends(const Users& a, const Users& b) {
   using Source = Identity::Source;
@@ -32,8 +34,8 @@ bool has_same_user(const config::AccessTable& a, const config::AccessTable& b,
                    const std::string& name, const std::string& vhost) {
   const config::UserDefinition* in_a = a.find_user(name);
   const config::UserDefinition* in_b = b.find_user(name);
-  return in_a != nullptr && in_b != nullptr && *in_a == *in_b &&
-         a.find(name, vhost) == b.find(name, vhost);
+  if (in_a == nullptr || in_b == nullptr) return in_a == in_b;
+  return *in_a == *in_b && a.find(name, vhost) == b.find(name, vhost);
 }
 
 }  // namespace
@@ -110,6 +112,7 @@ Connection* LoopConnections::find(ConnectionId id) const {
 void LoopConnections::add(std::shared_ptr<Connection> connection) {
   loop_.assert_home();
   const ConnectionId id = connection->id();
+  if (connection->client().objects().uses_reserve()) reserve_.admit(*connection);
   connections_.emplace(id, std::move(connection));
 }
 
@@ -151,7 +154,9 @@ void LoopConnections::tick() {
   // read yet.
   const MonotonicMs away = tick_due_ == 0 ? 0 : loop_.now() - tick_due_;
   memory_alarm_ms_ = paging_of(loop_).has_memory_alarm() ? memory_alarm_ms_ + kTick : 0;
+  if (memory_alarm_ms_ >= kTransactionAlarmMs) OpenTransactions::shrink_all(loop_);
   for (const std::shared_ptr<Connection>& connection : all()) {
+    if (connection->has_used_transactions()) connection->open_transactions().roll_back_if_chosen();
     if (away >= kTick) connection->extend_deadlines(away);
     connection->on_tick();
   }

@@ -15,6 +15,7 @@
 #include "protocol/amqp_error.h"
 #include "server/core/auth/login.h"
 #include "server/core/clients/connection_counters.h"
+#include "server/core/clients/connection_reserve.h"
 #include "server/core/clients/runtime_settings.h"
 #include "server/core/clients/socket/socket_input.h"
 #include "server/core/queues/vhost_bytes.h"
@@ -77,11 +78,12 @@ class LoopConnections {
   MonotonicMs memory_alarm_ms() const { return memory_alarm_ms_; }
   const std::shared_ptr<const RuntimeSettings>& settings() const { return settings_; }
   const PublishAccounts& accounts() const { return accounts_; }
+  ConnectionReserve& reserve() { return reserve_; }
   // See SocketInput::read().
   char* read_buffer() { return read_buffer_->data(); }
   // Connection::flush() is called before the loop iteration ends.
   void flush_later(std::shared_ptr<Connection> connection);
-  // Has install() refresh this connection when its user, one of the broker's own, changes. That
+  // Has install() refresh this connection when the definition of its user changes. That
   // holds until the connection leaves this loop.
   void follow_user(const Connection& connection);
   // The connection lives to the end of the iteration, since its caller may still be using it.
@@ -106,6 +108,7 @@ class LoopConnections {
   std::shared_ptr<const RuntimeSettings> settings_;
   PublishAccounts accounts_;
   ConnectionCounters counters_;
+  ConnectionReserve reserve_{loop_};
   std::string alarm_;
   std::shared_ptr<const StopTerms> stop_terms_;
   MonotonicMs memory_alarm_ms_ = 0;

@@ -9,23 +9,20 @@ void ConnectionLimits::set(std::uint32_t connection_max, const config::Catalog& 
   vhosts_ = catalog.vhosts;
 }
 
-ConnectionLimits::Answer ConnectionLimits::admit(const ConnectionInfo& info,
-                                                 const config::VhostDefinition& vhost) {
+ConnectionLimits::Answer ConnectionLimits::admit(const ConnectionInfo& info) {
   const Lock lock(mutex_);
-  return check_and_count(info, vhost);
+  return check_and_count(info);
 }
 
 std::optional<ConnectionLimits::Answer> ConnectionLimits::try_admit(const ConnectionInfo& info) {
   const Lock lock(mutex_);
-  const config::VhostDefinition* vhost = vhosts_.get({info.vhost});
-  if (vhost == nullptr) return std::nullopt;
-  Answer answer = check_and_count(info, *vhost);
+  if (!vhosts_.contains({info.vhost})) return std::nullopt;
+  Answer answer = check_and_count(info);
   if (answer.error) return std::nullopt;
   return answer;
 }
 
-ConnectionLimits::Answer ConnectionLimits::check_and_count(const ConnectionInfo& info,
-                                                           const config::VhostDefinition& vhost) {
+ConnectionLimits::Answer ConnectionLimits::check_and_count(const ConnectionInfo& info) {
   const auto refuse = [](const std::string& text) {
     return Answer{make_error(protocol::ReplyCode::kNotAllowed, text), nullptr};
   };
@@ -33,10 +30,11 @@ ConnectionLimits::Answer ConnectionLimits::check_and_count(const ConnectionInfo&
     return refuse("connection refused: node connection limit (" + std::to_string(connection_max_) +
                   ") is reached");
   }
-  const std::int64_t vhost_max = vhost.limits.max_connections;
-  if (vhost_max >= 0 && vhost_counts_[info.vhost] >= static_cast<std::uint64_t>(vhost_max)) {
+  const std::shared_ptr<ObjectAccount> account = accounts_.of(info.vhost);
+  if (account->exceeds_limit(Held::kConnections, account->count(Held::kConnections) + 1)) {
     return refuse("access to vhost '" + info.vhost + "' refused for user '" + info.user +
-                  "': connection limit (" + std::to_string(vhost_max) + ") is reached");
+                  "': connection limit (" + std::to_string(account->limit(Held::kConnections)) +
+                  ") is reached");
   }
   if (sole_ids_.contains({info.vhost, info.sole_id})) {
     return {make_error(protocol::ReplyCode::kResourceLocked,
@@ -53,16 +51,16 @@ ConnectionLimits::Answer ConnectionLimits::check_and_count(const ConnectionInfo&
   }
   if (!info.sole_id.empty()) sole_ids_.emplace(info.vhost, info.sole_id);
   ++of_user.connections;
-  ++vhost_counts_[info.vhost];
+  account->add(Held::kConnections, info.extra_bytes);
   ++count_;
-  return {std::nullopt, of_user.channels};
+  return {std::nullopt, of_user.channels, account};
 }
 
 void ConnectionLimits::release(const ConnectionInfo& info) {
   const Lock lock(mutex_);
   sole_ids_.erase({info.vhost, info.sole_id});
   if (--user_counts_[info.user].connections == 0) user_counts_.erase(info.user);
-  if (--vhost_counts_[info.vhost] == 0) vhost_counts_.erase(info.vhost);
+  accounts_.of(info.vhost)->remove(Held::kConnections, 1, info.extra_bytes);
   --count_;
 }
 

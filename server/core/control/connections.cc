@@ -10,7 +10,7 @@ ConnectionLimits::Answer Connections::open(const ConnectionInfo& info) {
   if (vhost == nullptr || vhost->leaving)
     return {make_error(protocol::ReplyCode::kNotAllowed, "vhost " + info.vhost + " not found"),
             nullptr};
-  auto answer = info.inner ? ConnectionLimits::Answer() : limits_.admit(info, vhost->definition);
+  auto answer = info.inner ? ConnectionLimits::Answer() : limits_.admit(info);
   if (!answer.error) add(info);
   return answer;
 }

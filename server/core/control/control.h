@@ -59,7 +59,9 @@ struct Control {
 
   Loop& loop;
   Vhosts vhosts{loop};
-  ConnectionLimits connection_limits;  // Other loops may use this member.
+  // Other threads may use these two members.
+  ObjectAccounts accounts;
+  ConnectionLimits connection_limits{accounts};
   Connections connections{loop, vhosts, connection_limits};
   QueueHomes homes;
   Turn turn;

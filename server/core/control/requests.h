@@ -101,10 +101,11 @@ struct ConnectionInfo {
   std::string name;        // "peer -> own" addresses
   std::string user;
   std::string vhost;
-  std::string client_name;   // connection_name of the client properties
-  bool inner = false;        // the broker's own, which no limit concerns
-  bool listed = true;        // false: it serves one request of the management API
-  std::string sole_id = {};  // if not empty, no other connection of the vhost may have it
+  std::string client_name;        // connection_name of the client properties
+  bool inner = false;             // the broker's own, which no limit concerns
+  bool listed = true;             // false: it serves one request of the management API
+  std::string sole_id = {};       // if not empty, no other connection of the vhost may have it
+  std::uint64_t extra_bytes = 0;  // see ObjectAccount
 };
 
 }  // namespace leveret::server

@@ -130,8 +130,10 @@ void Turn::finish() {
   open_.has_changes = has_open_changes();
   if (!open_.has_changes && open_.waiting.empty()) return;
   for (const std::string& name : std::exchange(changed_vhosts_, {})) {
-    if (Vhost* vhost = vhosts_.find(name))
-      open_.routes.emplace_back(name, vhost->routes.snapshot());
+    Vhost* vhost = vhosts_.find(name);
+    if (vhost == nullptr) continue;
+    vhost->update_account();
+    open_.routes.emplace_back(name, vhost->routes.snapshot());
   }
   Batch turn = std::exchange(open_, {});
   if (turn.changes.empty() && storing_.empty()) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/model/refusals.h"
 #include "server/core/queues/dead_letters/waiting_queues.h"
 #include "server/core/queues/discards/discarded_format.h"
 #include "server/core/queues/publish/stored_keys.h"
@@ -51,6 +52,38 @@ std::size_t Vhost::key_queue_count() const {
     ++count;
   }
   return count;
+}
+
+std::uint64_t Vhost::count_of(Held kind) const {
+  if (kind == Held::kQueues) return queue_count();
+  if (kind == Held::kBindings) return routes.binding_count();
+  if (kind != Held::kExchanges) return account->count(kind);
+  constexpr std::string_view kReserved = "amq.";
+  std::uint64_t count = exchanges.size();
+  for (auto at = exchanges.lower_bound(kReserved);
+       at != exchanges.end() && at->first.starts_with(kReserved); ++at) {
+    --count;
+  }
+  return count;
+}
+
+void Vhost::update_account() const {
+  if (!account) return;
+  account->set(Held::kQueues, queues.size(), queue_extra_bytes);
+  account->set(Held::kExchanges, count_of(Held::kExchanges),
+               static_cast<std::uint64_t>(std::max<std::int64_t>(exchange_extra_bytes, 0)));
+  account->set(Held::kBindings, routes.binding_count(), routes.binding_bytes());
+}
+
+ErrorResult Vhost::check_room(Held kind, std::uint64_t count, const std::string& action,
+                              config::Origin by) const {
+  if (count == 0) return std::nullopt;
+  if (account->limit(kind) >= 0 && account->exceeds_limit(kind, count_of(kind) + count))
+    return config::precondition_error("cannot " + action + ": " + account->limit_text(kind));
+  update_account();
+  if (by != config::Origin::kConfiguration && account->is_at_ceiling(kind))
+    return config::precondition_error("cannot " + action + ": " + account->ceiling_text(kind));
+  return std::nullopt;
 }
 
 Vhost* Vhosts::find(std::string_view name) const {

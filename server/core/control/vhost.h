@@ -16,7 +16,9 @@
 #include "config/model/effective_policy.h"
 #include "exchange/route_builder.h"
 #include "server/core/control/queues/shared_queue_settings.h"
+#include "server/core/control/requests.h"
 #include "server/core/counters/flow_counts.h"
+#include "server/core/counters/object_account.h"
 #include "server/runtime/loop/loop.h"
 
 namespace leveret::server {
@@ -57,6 +59,7 @@ struct QueueRecord {
   bool is_legacy = false;          // see QueueFlags::knows_redelivery_arguments
   bool logged_difference = false;  // a declaration of a legacy queue had other arguments
   bool was_used = false;           // see non_durable.h
+  std::uint32_t extra_bytes = 0;   // its part of Vhost::queue_extra_bytes
   bool deleting = false;
   bool leaving = false;  // a delay queue or a key queue whose exchange has gone
   std::vector<std::function<void()>> after_delete;
@@ -89,6 +92,11 @@ struct Vhost {
   Counts default_exchange_counts;
   std::shared_ptr<const ExchangeFlow> default_exchange_flow;
   bool leaving = false;  // it is being removed, and takes nothing new
+  // Null only in a vhost that the control loop does not own.
+  std::shared_ptr<ObjectAccount> account;
+  // See ObjectAccount.
+  std::uint64_t queue_extra_bytes = 0;
+  std::int64_t exchange_extra_bytes = 0;
 
   // Null: there is none of that name, or not with that id.
   ExchangeRecord* find_exchange(std::string_view exchange);
@@ -97,6 +105,13 @@ struct Vhost {
   // Without the broker's own queues.
   std::size_t queue_count() const;
   std::size_t key_queue_count() const;
+  // The number that counts against the limit. Predeclared exchanges do not.
+  std::uint64_t count_of(Held kind) const;
+  void update_account() const;
+  // The refusal of so many new queues, exchanges or bindings, because of a limit or the ceiling.
+  // The ceiling does not apply to the configuration file. `action` is such as "declare queue 'q'".
+  ErrorResult check_room(Held kind, std::uint64_t count, const std::string& action,
+                         config::Origin by = config::Origin::kClient) const;
 };
 
 // All vhosts, by name.

@@ -52,6 +52,7 @@ void set_vhost_definition(Control& control, Vhost& vhost,
         .info("tracing is {} in vhost '{}'", definition.tracing ? "on" : "off", vhost.name);
   }
   vhost.definition = definition;
+  vhost.account->set_limits(definition.limits);
 }
 
 }  // namespace
@@ -68,6 +69,7 @@ void put_vhost(Control& control, const config::VhostDefinition& definition, conf
   if (is_new) {
     const auto fresh = std::make_shared<Vhost>();
     fresh->name = definition.name;
+    fresh->account = control.accounts.of(definition.name);
     fresh->broker_queue_type = control.default_queue_type;
     vhost = &control.vhosts.put(fresh);
   }

@@ -53,6 +53,8 @@ std::optional<Refusal> Routers::apply_request(Vhost& vhost, const exchange::Exch
   const exchange::SubscriptionChange change =
       plan_subscription(vhost.routes, router, request.message, loop_.wall_ms());
   if (change.conflict) return Refusal{"conflict", change.conflict->text};
+  if (const ErrorResult full = check_room_for_bindings(vhost, change.bind, change.unbind))
+    return Refusal{"access-refused", full->text};
   if (auto refusal = ensure_recipient(vhost, router, request)) return refusal;
   remove_bindings(control_, vhost, change.unbind, /*may_auto_delete=*/change.bind.empty());
   for (const exchange::Binding& binding : change.bind) {

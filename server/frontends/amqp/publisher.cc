@@ -39,7 +39,9 @@ Publisher::Publisher(Session& session, Channel& channel)
            .generation = channel.generation(),
            // A shovel retries whatever is returned, and a duplicate would be returned every time.
            .returns_duplicates = !session.client_capability("leveret.confirm_duplicates"),
-           .waits_for_room = requested_waiting(session)}) {}
+           .waits_for_room = requested_waiting(session)}) {
+  transaction_.on_roll_back([this](const AmqpError& error) { fail(error); });
+}
 
 void Publisher::begin_publish(std::string_view exchange, std::string_view routing_key,
                               bool mandatory) {

@@ -39,6 +39,7 @@ Session::Session(Loop& loop, ConnectionId id, std::unique_ptr<Transport> transpo
                  ConnectionKind kind, std::optional<std::uint32_t> offered_frame_max)
     : SocketConnection(loop, id, kind, std::move(transport)),
       fsm_(with_frame_max(settings().offer, offered_frame_max)) {
+  fsm_.admit_channels_with([this] { return admit_channel(); });
   // An auth service may take tokens as passwords, too.
   if (const Users& users = loop.part<Users>(); users.issuer || users.service)
     fsm_.allow_secret_bytes(static_cast<std::uint32_t>(Token::kBytesMax));
@@ -73,8 +74,7 @@ std::string_view Session::handle_input(std::string_view input) {
       fence_rejections([] {});
       continue;
     }
-    if ((client().throttle().watches() || client().channels_max() >= 0) && !passes_gate(input))
-      break;
+    if (client().throttle().watches() && !passes_gate(input)) break;
     if (take_whole_publish(&input)) continue;
     const std::string_view before = input;
     fsm_.resume(&input, output_.buffer(), &step_);
@@ -109,7 +109,6 @@ std::size_t Session::missing_bytes(std::string_view rest) const {
 bool Session::passes_gate(std::string_view input) {
   if (input.size() < kMethodStartBytes) return true;
   const ChannelId channel{protocol::load_u16(input.data() + 1)};
-  if (begins_with<protocol::ChannelOpen>(input)) check_channel_limit(channel);
   GateChannel state = fsm_.channel_open(channel) ? GateChannel::kInContent : GateChannel::kClosed;
   if (fsm_.ready_context(channel) != nullptr) state = GateChannel::kReady;
   return passes_throttle(admit_frame(client().throttle(), input, state));
@@ -121,15 +120,13 @@ std::size_t Session::look_ahead(Buffer& input, std::size_t from) {
   return from;
 }
 
-void Session::check_channel_limit(ChannelId channel) {
-  if (!is_open() || !fsm_.running() || fsm_.channel_open(channel) ||
-      !client().is_at_channel_limit()) {
-    return;
-  }
-  fail(ChannelId{0}, protocol::make_error(protocol::ReplyCode::kNotAllowed,
-                                          "number of channels opened for user '" + client().user() +
-                                              "' has reached the maximum allowed user limit of (" +
-                                              std::to_string(client().channels_max()) + ")"));
+ErrorResult Session::admit_channel() {
+  if (!is_open()) return std::nullopt;
+  if (!client().is_at_channel_limit()) return client().objects().add(Held::kChannels);
+  return protocol::make_error(protocol::ReplyCode::kNotAllowed,
+                              "number of channels opened for user '" + client().user() +
+                                  "' has reached the maximum allowed user limit of (" +
+                                  std::to_string(client().channels_max()) + ")");
 }
 
 bool Session::take_whole_publish(std::string_view* input) {

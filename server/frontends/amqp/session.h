@@ -72,7 +72,7 @@ class Session final : public SocketConnection {
   bool keeps_client(std::string_view input);
   bool passes_gate(std::string_view input);
   // Closes the connection if its user has too many channels for another one.
-  void check_channel_limit(ChannelId channel);
+  ErrorResult admit_channel();
   // False: nothing was taken.
   bool take_whole_publish(std::string_view* input);
   // False: no more input is to be handled.

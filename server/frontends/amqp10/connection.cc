@@ -173,6 +173,8 @@ void Amqp10Connection::on_begin(std::uint16_t channel, const wire::Value& perfor
          fmt::format("user '{}' has reached its limit of {} channels; a session counts as one",
                      client().user(), client().channels_max())});
   }
+  if (const ErrorResult refusal = client().objects().add(Held::kChannels))
+    return fail({condition::kResourceLimitExceeded, to_error(*refusal).description});
   sessions_.emplace(channel, std::make_unique<Session>(*this, channel, ++last_generation_, begin));
 }
 

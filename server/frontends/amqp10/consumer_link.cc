@@ -79,6 +79,7 @@ ConsumerLink* ConsumerLink::of(const ClientConsumers& consumers, ConsumerKey key
 void ConsumerLink::start() {
   // This comes first, so that a refused link declares nothing.
   if (const auto error = session().consumers().check_room()) return fail(*error);
+  if (const auto error = client().objects().check_room(Held::kConsumers)) return fail(*error);
   const auto resolved = [this](const ResolvedSource& source) {
     owned_ = source.owned;
     if (source.error) return fail(*source.error);

@@ -52,6 +52,9 @@ void Link::open(std::string_view encoded) {
   request_->encoded = encoded;
   if (!connection().decode(wire::Value::of(request_->encoded), &request_->attach)) return;
   if (MaybeError error = find_missing_feature(request())) return fail(std::move(*error));
+  if (const ErrorResult refusal = client().objects().add(Held::kLinks, name_.size()))
+    return fail(*refusal);
+  is_counted_ = true;
   connection().with_permissions([this] { start(); },
                                 [this] {
                                   fail(Error{condition::kInternalError, kAuthUnavailableText});
@@ -124,6 +127,7 @@ void Link::detach(Ending ending) {
 
 void Link::release_once(Ending ending, const std::function<void()>& done) {
   if (std::exchange(is_released_, true)) return done();
+  if (is_counted_) client().objects().remove(Held::kLinks, name_.size());
   connection().with_permissions([this, ending, done] { release(ending, done); });
 }
 

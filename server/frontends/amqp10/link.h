@@ -116,6 +116,7 @@ class Link : public std::enable_shared_from_this<Link> {
   std::unique_ptr<Request> request_;  // null once it is answered
   std::unique_ptr<Error> error_;
   const bool is_incoming_;
+  bool is_counted_ = false;  // by ClientObjects
   bool is_released_ = false;
   State state_ = State::kAttaching;
 };

@@ -7,6 +7,7 @@
 #include "server/frontends/amqp10/connection.h"
 #include "server/frontends/amqp10/session.h"
 #include "server/frontends/amqp10/session_publisher.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server::amqp10 {
 
@@ -27,7 +28,15 @@ Transactions::Id Transactions::declare(const Link& coordinator) {
 Transactions::Part& Transactions::part_of(Id id, Session& session) {
   const auto [at, is_new] =
       open_.at(id).parts.try_emplace(&session, session.publisher().incoming());
-  if (is_new) sessions_[&session].transactions.insert(id);
+  if (!is_new) return at->second;
+  sessions_[&session].transactions.insert(id);
+  at->second.publishes.on_roll_back([this, id](const protocol::AmqpError& error) {
+    log_of(LogArea::kConnection)
+        .warn("connection {} ({}): {}", connection_.name(), connection_.client().user(),
+              error.text);
+    doom(id, "memory was short and it was the largest holder; commit more often");
+    for (auto& [other, part] : open_.at(id).parts) part.publishes.discard();
+  });
   return at->second;
 }
 

@@ -128,6 +128,7 @@ void Subscriptions::bind(const BatchRef& batch) {
   change.needs_ledger =
       !retained_of(connection_.loop()).is_empty(connection_.client().vhost_name());
   bool needs_acks = connection_.agreed().is_stored;
+  std::uint64_t new_consumers = session_consumer() == nullptr ? 1 : 0;
   for (const auto& [filter, wanted] : latest) {
     change.bind.push_back(wanted->session_binding(place));
     if (const Subscription* old = find(filter)) {
@@ -135,9 +136,12 @@ void Subscriptions::bind(const BatchRef& batch) {
                                change.bind.back());
     }
     if (wanted->is_shared()) change.groups.push_back(wanted->group_binding(place));
+    if (wanted->is_shared() && find(filter) == nullptr) ++new_consumers;
     change.needs_ledger |= wanted->options.qos == 2;
     needs_acks |= wanted->options.qos > 0;
   }
+  if (const auto error = connection_.client().objects().check_room(Held::kConsumers, new_consumers))
+    return refuse(batch, *error);
   connection_.change_definitions(
       std::move(change), [this, batch, needs_acks](const SessionQueues& queues) {
         if (queues.error) return refuse(batch, *queues.error);

@@ -183,6 +183,10 @@ bool StompSession::open_channel() {
                                     " channels; a STOMP connection counts as one"));
     return false;
   }
+  if (const ErrorResult refusal = client().objects().add(Held::kChannels)) {
+    refuse(*refusal);
+    return false;
+  }
   has_channel_ = true;
   parser_.pass_unknown_commands();
   note_channel(ChannelId(kChannelNumber), /*opened=*/true);

@@ -132,6 +132,7 @@ wire::MaybeError Subscriptions::check_room(const std::string& name) const {
 
 // Makes the checks of the later steps in advance, so that a refused frame leaves no queue behind.
 ErrorResult Subscriptions::prepare(Setup& setup) const {
+  if (auto refusal = session_.client().objects().check_room(Held::kConsumers)) return refusal;
   const SubscribeRequest& request = setup.request;
   const ClientContext& client = session_.client();
   if (auto refusal = client.access().read_queue(setup.queue_name())) return refusal;

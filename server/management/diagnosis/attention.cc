@@ -16,6 +16,7 @@
 #include "server/core/control/routes/routing_problems.h"
 #include "server/core/queues/inspection/exchange_tallies.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
+#include "server/management/diagnosis/resource_findings.h"
 #include "server/management/diagnosis/routing_findings.h"
 #include "server/management/diagnosis/setup_findings.h"
 #include "server/management/diagnosis/vhost_findings.h"
@@ -48,18 +49,31 @@ Finding of_member(const std::string& member, Severity severity, std::string_view
           INT64_MAX};
 }
 
+// The holders are searched only if the text is wanted.
+Finding with_holders(Finding finding, const BrokerContext& node, Resource resource,
+                     const Viewer& viewer) {
+  finding.text = [begin = std::move(finding.text), &node, resource, viewer] {
+    return begin() + holders_text(node, resource, viewer);
+  };
+  return finding;
+}
+
 void add_near_limits(Findings& all, const BrokerContext& node, const NodeState& state,
-                     const replication::Status& status) {
+                     const replication::Status& status, const Viewer& viewer) {
   const auto warn = [&](std::string_view trouble, const TextValue& now, const TextValue& limit) {
     all.push_back(of_node(node, Severity::kWarning, trouble, {{"now", now}, {"limit", limit}}));
   };
   const Alarms::State& alarms = state.alarms;
   const std::uint64_t memory = state.counts[NodeCount::kMemory];
   const std::uint64_t disk = state.counts[NodeCount::kDiskFree];
-  if (!alarms.memory_low && memory > alarms.memory_limit / 10 * 9)
-    warn("memory_near", bytes_text(memory), bytes_text(alarms.memory_limit));
-  if (!alarms.disk_low && status.cluster.empty() && disk / 2 < alarms.disk_limit)
+  if (!alarms.memory_low && memory > alarms.memory_limit / 10 * 9) {
+    warn("memory_near", bytes_text(memory), bytes_text(alarms.memory_alarm_at));
+    all.back() = with_holders(all.back(), node, Resource::kMemory, viewer);
+  }
+  if (!alarms.disk_low && status.cluster.empty() && disk / 2 < alarms.disk_limit) {
     warn("disk_near", bytes_text(disk), bytes_text(alarms.disk_limit));
+    all.back() = with_holders(all.back(), node, Resource::kDisk, viewer);
+  }
   for (const replication::PeerStatus& peer : status.peers) {
     if (alarms.disk_low || !peer.votes || peer.fetches_files || peer.has_disk_alarm) continue;
     const std::uint64_t free = usable_space(status, peer).free;
@@ -165,6 +179,12 @@ void add_losses_of_deleted(Findings& all, const BrokerContext& node, const Suspe
   }
 }
 
+std::string backlog_size_text(std::uint64_t bytes) {
+  constexpr std::uint64_t kWorthNaming = 1'000'000;
+  if (bytes < kWorthNaming) return "";
+  return " " + format_text("attention.backlog_size", {{"size", bytes_text(bytes)}});
+}
+
 void add_queues(Findings& all, const Suspects& stats, const History& history) {
   std::unordered_map<const QueueRow*, std::vector<ConsumerRow>> consumers;
   for (const ConsumerRow& row : consumer_rows(stats.connections, stats.queues))
@@ -181,8 +201,10 @@ void add_queues(Findings& all, const Suspects& stats, const History& history) {
         "queue",
         queue.vhost(),
         queue.name(),
-        [diagnosis, own = std::move(consumers[&queue])] { return diagnosis.describe_state(own); },
-        diagnosis.weight()};
+        [diagnosis, own = std::move(consumers[&queue]), bytes = backlog_bytes(queue.state)] {
+          return diagnosis.describe_state(own) + backlog_size_text(bytes);
+        },
+        backlog_weight(diagnosis.trouble_severity(), queue.state)};
     finding.consumer = consumer;
     if (const auto* policy = queue.listed.policy.pausing_policy()) finding.policy = policy->name;
     all.push_back(std::move(finding));
@@ -247,12 +269,12 @@ Findings worst_first(Findings all) {
 }
 
 void add_clients(Findings& all, const BrokerContext& node, const Suspects& stats,
-                 const std::function<bool(const std::string&)>& sees) {
+                 const Viewer& viewer) {
   // The threshold is per minute. A health check that connects every ten seconds stays below it.
   constexpr std::int64_t kFlapping = 10;
   std::map<std::pair<std::string, std::string>, std::int64_t> visits;
   for (const ShortConnection& it : short_connections(node)) {
-    if (node.clock().now_ms() - it.ended_at <= 60'000 && sees(it.user))
+    if (node.clock().now_ms() - it.ended_at <= 60'000 && viewer.clients_of_user(it.user))
       ++visits[{it.vhost, it.label}];
   }
   for (const auto& [who, count] : visits) {
@@ -262,7 +284,7 @@ void add_clients(Findings& all, const BrokerContext& node, const Suspects& stats
   }
   std::map<std::string, std::vector<const ConnectionState*>> blocked;
   for (const ConnectionState& connection : stats.connections) {
-    if (std::string_view(connection.flow) == "blocked" && sees(connection.user))
+    if (std::string_view(connection.flow) == "blocked" && viewer.clients_of_user(connection.user))
       blocked[connection.vhost].push_back(&connection);
   }
   for (const auto& [vhost, some] : blocked)
@@ -303,7 +325,8 @@ void add_missing_upstreams(Findings& all, const config::Catalog& catalog) {
 
 }  // namespace
 
-std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& state) {
+std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& state,
+                                    const Viewer& viewer) {
   Findings all;
   const auto raise = [&](std::string_view trouble, NodeCount now, std::uint64_t limit) {
     all.push_back(of_node(node, Severity::kAlarm, trouble,
@@ -317,6 +340,8 @@ std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& 
                   state.alarms.disk_low ? "attention.peer_disk" : "attention.peer_disk_spare",
                   {{"now", bytes_text(low.free)}, {"limit", bytes_text(state.alarms.disk_limit)}}));
   if (state.alarms.memory_low) raise("memory", NodeCount::kMemory, state.alarms.memory_limit);
+  for (Finding& it : all)
+    it = with_holders(it, node, it.trouble == "disk" ? Resource::kDisk : Resource::kMemory, viewer);
   return all;
 }
 
@@ -329,17 +354,18 @@ std::vector<Finding> exchange_findings(const BrokerContext& node, const ListedEx
 
 std::vector<Finding> all_findings(const BrokerContext& node, const Suspects& stats,
                                   const History& history, Shovels& shovels, Federation& federation,
-                                  const std::function<bool(const std::string&)>& sees) {
-  Findings all = alarm_findings(node, stats.node);
+                                  const Viewer& viewer) {
+  Findings all = alarm_findings(node, stats.node, viewer);
   const replication::Status status = node.replication_status();
-  add_near_limits(all, node, stats.node, status);
+  add_near_limits(all, node, stats.node, status, viewer);
+  add_vhost_limit_findings(all, node);
   add_peers(all, node, status);
   add_full_vhost_findings(all, node);
   add_queues(all, stats, history);
   for (const ListedExchange& row : stats.exchanges) add_exchange(all, node, row, history);
   add_losses_of_deleted(all, node, stats);
   add_consumer_rules(all, node, stats);
-  add_clients(all, node, stats, sees);
+  add_clients(all, node, stats, viewer);
   add_failed_links(all, federation.list());
   add_missing_upstreams(all, *node.registry.in_force());
   add_setup_findings(all, node, stats, shovels);

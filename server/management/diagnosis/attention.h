@@ -1,8 +1,8 @@
 #pragma once
 
-#include <functional>
 #include <vector>
 
+#include "server/core/clients/holders.h"
 #include "server/links/federation/federation.h"
 #include "server/links/shovels/shovels.h"
 #include "server/management/diagnosis/finding.h"
@@ -15,14 +15,15 @@
 namespace leveret::server {
 
 // Returns the alarms that block publishers.
-std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& state);
+std::vector<Finding> alarm_findings(const BrokerContext& node, const NodeState& state,
+                                    const Viewer& viewer);
 // Returns the findings about one exchange, worst first.
 std::vector<Finding> exchange_findings(const BrokerContext& node, const ListedExchange& exchange,
                                        const History& history);
 // Returns all findings: alarms, then lost messages, then the others by severity. It considers only
-// the clients for whose user sees() is true.
+// the clients that the viewer sees.
 std::vector<Finding> all_findings(const BrokerContext& node, const Suspects& stats,
                                   const History& history, Shovels& shovels, Federation& federation,
-                                  const std::function<bool(const std::string&)>& sees);
+                                  const Viewer& viewer);
 
 }  // namespace leveret::server

@@ -1,5 +1,6 @@
 #include "server/management/diagnosis/suspects.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <iterator>
 #include <set>
@@ -51,7 +52,8 @@ class WorstQueues {
       if (!history_.node().losses().at({row.vhost(), "queue", row.name()}).empty()) continue;
       const QueueDiagnosis diagnosis(row, history_);
       if (diagnosis.trouble().empty() || !shows(row.vhost())) continue;
-      worst_.insert({-diagnosis.weight(), {row.vhost(), row.name()}});
+      worst_.insert(
+          {-backlog_weight(diagnosis.trouble_severity(), row.state), {row.vhost(), row.name()}});
       if (worst_.size() <= most_) continue;
       worst_.erase(std::prev(worst_.end()));
       ++omitted_;
@@ -76,6 +78,15 @@ class WorstQueues {
 };
 
 }  // namespace
+
+std::int64_t backlog_weight(Severity severity, const QueueState& queue) {
+  // Even an empty message takes space.
+  constexpr std::uint64_t kBytesPerMessage = 80;
+  constexpr int kSizeBits = 50;
+  const std::uint64_t size = backlog_bytes(queue) + queue.messages() * kBytesPerMessage;
+  return static_cast<std::int64_t>(static_cast<std::uint64_t>(severity) << kSizeBits |
+                                   std::min(size, (std::uint64_t{1} << kSizeBits) - 1));
+}
 
 Suspects find_suspects(BrokerContext& node, const History& history, std::size_t most,
                        const std::function<bool(const std::string&)>& shows,

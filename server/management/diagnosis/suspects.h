@@ -22,6 +22,13 @@ struct Suspects {
   std::size_t omitted_findings = 0;
 };
 
+// The bytes of the bodies in a queue, and of those that wait for room in it.
+inline std::uint64_t backlog_bytes(const QueueState& queue) {
+  return queue.bytes() + queue.depth.waiting_bytes;
+}
+// The Finding::weight of a queue's trouble: by severity, and then by the size of the backlog.
+std::int64_t backlog_weight(Severity severity, const QueueState& queue);
+
 // Call it from a thread that may block. A queue whose only finding cannot be among the worst `most`
 // is just counted. It is ignored if shows(vhost) is false. omitted() gets those findings
 // without their texts, if `most` is 0.

@@ -20,7 +20,7 @@ void write_finding_metrics(Exposition& out, const Management& management) {
   const auto all = [](const std::string&) { return true; };
   const Suspects suspects = find_suspects(management.node, management.history, 0, all, count);
   for (const Finding& it : all_findings(management.node, suspects, management.history,
-                                        management.shovels, management.federation, all))
+                                        management.shovels, management.federation, Viewer()))
     count(it);
   out.begin("leveret_findings", "Findings that need attention");
   for (const auto& [key, number] : counts)

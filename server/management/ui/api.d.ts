@@ -29,7 +29,9 @@ type BrokerNode = Texts<'name' | 'os_pid' | 'db_dir'> &
   Numbers<'uptime' | 'processors' | 'mem_limit' | 'disk_free_limit' | 'fd_used' | 'fd_total'> &
   Figures<'mem_used' | 'disk_free' | 'io_write_bytes' | 'io_sync_count' | 'io_sync_microseconds'> &
   Figures<'connection_created' | 'channel_created' | 'queue_created'> &
-  Record<'config_files' | 'log_files' | 'enabled_plugins', string[]> & { memory: Numbers<'binary' | 'other_system'> };
+  Record<'config_files' | 'log_files' | 'enabled_plugins', string[]> & {
+    memory: Numbers<'binary' | 'connection_other' | 'connection_channels' | 'queue_procs' | 'mnesia' | 'other_system'>;
+  };
 
 type ClusterNode = Texts<'name' | 'address' | 'role' | 'version'> &
   Numbers<'bytes_behind' | 'ms_behind'> &

@@ -27,6 +27,18 @@ def test_only_a_scope_with_a_routing_key_counts_for_a_topic_exchange(start_daemo
     connection.channel().refused("queue.bind", 403, queue="q", exchange="amq.topic", routing_key="#")
 
 
+def test_the_channel_limit_of_a_user_applies_to_its_token_logins(start_daemon, connect, tmp_path):
+    daemon = start_daemon(json.dumps({"auth": KEY.settings(tmp_path)}))
+    connection = connect(daemon.address, user="", password=KEY.token())
+    connection.channel()
+    Api(daemon)("PUT", "users/app", {"password_hash": "", "tags": ""})
+    Api(daemon)("PUT", "user-limits/app/max-channels", {"value": 2})
+    connection.channel()
+    for limited in (connect(daemon.address, user="", password=KEY.token()), connection):
+        limited.method(9, "channel.open")
+        limited.closed_with(530)
+
+
 def test_claims_of_an_unexpected_type_are_skipped(start_daemon, tmp_path):
     settings = KEY.settings(tmp_path, preferred_username_claims=["email"], additional_scopes_key="realm.roles")
     api = Api(start_daemon(json.dumps({"auth": settings})))

@@ -168,3 +168,22 @@ def test_the_consumer_timeout_runs_until_the_commit(node, settled):
     assert node.other.get_soon("jobs", no_ack=True).redelivered
     assert worker.discharge(txn) == "amqp:transaction:rollback"
     assert node.other.ready("results") == 0
+
+
+@pytest.mark.memory
+def test_a_large_idle_transaction_makes_room_for_a_smaller_one(start_node):
+    node = start_node(limits={"memory_watermark": "128MiB"})
+    channel = node.amqp()
+    for name in ("jobs", "results"):
+        channel.queue(name, durable=True)
+    worker = Worker(node)
+    large = worker.declare()
+    for _ in range(600):
+        assert worker.send(large, b"x" * 100_000) == ACCEPTED
+    channel.call("tx.select")
+    for _ in range(20):
+        channel.publish("amq.topic", "t", b"x" * 2**20)
+    channel.call("tx.commit")
+    node.daemon.wait_log("is rolled back")
+    assert worker.discharge(large) == "amqp:transaction:rollback"
+    assert channel.ready("results") == 0

@@ -30,12 +30,15 @@ def fill_transaction(client, mebibytes):
 
 @pytest.mark.memory
 def test_the_transactions_of_all_protocols_share_one_budget(node):
-    first = fill_transaction(node.stomp(), 79)
+    first = fill_transaction(node.stomp(), 30)
     channel = node.amqp()
     channel.call("tx.select")
-    channel.publish("amq.topic", "t", MEBIBYTE)
+    for _ in range(50):
+        channel.publish("amq.topic", "t", MEBIBYTE)
     assert "all clients" in channel.closed_with(406, method="basic.publish").reply_text
 
+    for _ in range(49):
+        first.publish("/topic/t", MEBIBYTE, transaction="t")
     small = [node.stomp().call("BEGIN", transaction="t").publish("/topic/t", b"x" * 200_000, transaction="t")
              for _ in range(10)]
     for client in [first, *small]:

@@ -42,10 +42,10 @@ void AccessMonitor::refresh() {
   ClientContext& context = client();
   if (context.vhost() == nullptr || connection_.has_ended()) return;
   const Users& users = loop.part<Users>();
-  const config::UserDefinition* own = nullptr;
+  // The limits of a user also apply to a login of that name by another back end.
+  const config::UserDefinition* own = users.table->find_user(context.user());
+  connections_of(loop).follow_user(connection_);
   if (context.is_own_user()) {
-    connections_of(loop).follow_user(connection_);
-    own = users.table->find_user(context.user());
     Identity current = context.identity();
     current.tags = own == nullptr ? std::vector<std::string>() : own->tags;
     context.set_identity(current);

@@ -18,6 +18,11 @@
 namespace leveret::server {
 namespace {
 
+// See ObjectAccount. The channel and the queue each have a copy.
+std::uint64_t consumer_extra_bytes(const ClientConsumer& consumer) {
+  return 2 * (consumer.tag.size() + consumer.arguments.size());
+}
+
 void report_first_consumer(Loop& home, const QueueHost& host) {
   const QueueIdentity& queue = host.identity();
   if (!queue.auto_delete || queue.durable || queue.store_id == 0 || host.counts().consumers != 1)
@@ -66,6 +71,9 @@ void ClientConsumers::start(const ReadableQueue& queue, std::unique_ptr<ClientCo
           protocol::FieldTable(consumer->arguments), &arguments, config::QueueType::kStream)) {
     return then(error);
   }
+  if (auto refusal =
+          connection_.client().objects().add(Held::kConsumers, consumer_extra_bytes(*consumer)))
+    return then(refusal);
   ClientConsumer& added = *consumer;
   added.to = address();
   added.key = ++last_key_;
@@ -167,6 +175,7 @@ void ClientConsumers::remove(ConsumerKey key) {
   if (gone->id != ConsumerId()) emit(LifecycleEvent::Kind::kConsumerDeleted, *gone);
   // Otherwise its deliveries keep their timeout, until check_timeouts() finds none.
   if (holds_nothing()) watch(key, gone->queue, {});
+  connection_.client().objects().remove(Held::kConsumers, consumer_extra_bytes(*gone));
   by_tag_.erase(gone->tag);
   by_key_.erase(key);
 }

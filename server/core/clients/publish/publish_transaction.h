@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "server/core/clients/consume/client_consumers.h"
@@ -12,9 +13,7 @@
 
 namespace leveret::server {
 
-// The messages of one open transaction, in any protocol. A transaction cannot be paged out, and a
-// memory alarm blocks its client before the commit. So all transactions of the broker share one
-// budget below the watermark.
+// The messages of one open transaction, in any protocol. OpenTransactions limits their memory.
 //
 // Used on the connection's loop. `incoming` must outlive it. After an error, the caller must
 // discard the transaction.
@@ -25,6 +24,9 @@ class PublishTransaction {
   PublishTransaction(const PublishTransaction&) = delete;
   PublishTransaction& operator=(const PublishTransaction&) = delete;
   ~PublishTransaction() { discard(); }
+
+  // See TransactionEntry::roll_back.
+  void on_roll_back(Callback<protocol::AmqpError> call) { memory_.roll_back = std::move(call); }
 
   // In place of IncomingPublish::submit(): charges and routes the message. As in RabbitMQ, a direct
   // reply is delivered now.
@@ -74,8 +76,7 @@ class PublishTransaction {
   Connection& connection_;
   std::vector<Pending> pending_;
   std::size_t last_size_ = 0;  // Most clients commit the same number of messages each time.
-  std::uint64_t bytes_ = 0;
-  std::uint64_t first_bytes_ = 0;
+  TransactionEntry memory_;
   std::shared_ptr<bool> lacks_disk_;  // A commit may outlive this object.
 };
 

@@ -53,6 +53,10 @@ class SocketConnection : public Connection {
     return in_flight_bytes_ > 0 || reader_.pace().awaits_outcomes();
   }
   void mark_output() final { output_mark_ = sent_.bytes + output_.size(); }
+  void stop_lingering() override {
+    if (lingers()) end("closed by the server");
+  }
+  std::uint64_t unread_output_bytes() const override { return output_.size(); }
   std::uint64_t undelivered_bytes() const final;
   void end_if_unsent() final;
 

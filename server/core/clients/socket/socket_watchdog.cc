@@ -109,13 +109,6 @@ void SocketWatchdog::check_memory() {
   if (is_in_the_way && OutputShare::total() > plan.unread_output)
     return close_for_unread_output(unread_ms);
   if (!is_long_alarm) return;
-  if (connection_.transaction_memory().bytes() > 0 && !connection_.is_paused() &&
-      TransactionShare::total() > plan.delivery_budget / 4) {
-    return connection_.interrupt(protocol::make_error(
-        protocol::ReplyCode::kResourceError,
-        "the open transaction is rolled back to end a memory alarm; commit more often, or raise "
-        "memory_watermark"));
-  }
   constexpr std::uint64_t kIncompleteMin = 256 * 1024;
   const bool is_silent = connection_.reader().is_reading() && !connection_.input_waits() &&
                          now() - last_read_ >= kLongAlarmMs;

@@ -154,25 +154,43 @@ void replace_arguments(Control& control, Vhost& vhost, const config::QueueDefini
   if (record.store_id != 0) control.turn.record(put_change(vhost, queue.name, record));
 }
 
-void predict_queue_limits(const Control& control, const config::Definitions& file,
-                          std::vector<PredictedRefusal>* refusals) {
-  std::map<std::string, std::size_t> new_queues;
-  for (const config::QueueDefinition& queue : file.queues) {
-    const Vhost* vhost = control.vhosts.find(queue.vhost);
-    if (vhost == nullptr || !vhost->queues.contains(queue.name)) ++new_queues[queue.vhost];
+// `definitions` are the file's objects of that kind, and exists(vhost, definition) finds one.
+template <typename Definitions, typename Exists>
+void predict_limit(const Control& control, const config::Definitions& file, Held kind,
+                   const Definitions& definitions, Exists exists,
+                   std::vector<PredictedRefusal>* refusals) {
+  std::map<std::string, std::size_t> added;
+  for (const auto& definition : definitions) {
+    const Vhost* vhost = control.vhosts.find(definition.vhost);
+    if (vhost == nullptr || !exists(*vhost, definition)) ++added[definition.vhost];
   }
   for (const config::VhostDefinition& wanted : file.vhosts) {
-    if (!new_queues.contains(wanted.name)) continue;
+    if (!added.contains(wanted.name)) continue;
     const Vhost* vhost = control.vhosts.find(wanted.name);
     const std::int64_t limit =
-        (wanted.built_in && vhost != nullptr ? vhost->definition : wanted).limits.max_queues;
-    const std::size_t count =
-        new_queues[wanted.name] + (vhost == nullptr ? 0 : vhost->queue_count());
+        (wanted.built_in && vhost != nullptr ? vhost->definition : wanted).limits.*
+        kHeldKinds.at(static_cast<std::size_t>(kind)).limit;
+    const std::size_t count = added[wanted.name] + (vhost == nullptr ? 0 : vhost->count_of(kind));
     if (limit >= 0 && std::cmp_greater(count, limit))
       refusals->push_back({wanted.name, "",
-                           fmt::format("vhost '{}' would have {} queues, but its limit is {}",
-                                       wanted.name, count, limit)});
+                           fmt::format("vhost '{}' would have {}, but its limit is {}", wanted.name,
+                                       count_text(kind, count), limit)});
   }
+}
+
+void predict_limits(const Control& control, const config::Definitions& file,
+                    std::vector<PredictedRefusal>* refusals) {
+  predict_limit(
+      control, file, Held::kQueues, file.queues,
+      [](const Vhost& vhost, const auto& it) { return vhost.queues.contains(it.name); }, refusals);
+  predict_limit(
+      control, file, Held::kExchanges, file.exchanges,
+      [](const Vhost& vhost, const auto& it) { return vhost.exchanges.contains(it.name); },
+      refusals);
+  predict_limit(
+      control, file, Held::kBindings, file.bindings,
+      [](const Vhost& vhost, const auto& it) { return vhost.routes.contains(to_binding(it)); },
+      refusals);
 }
 
 // The file's own rules are replayed on empty routes, because the reload may remove the present
@@ -281,7 +299,7 @@ std::vector<PredictedRefusal> predict_refusals(const Control& control,
                                                const config::Definitions& file,
                                                const Policies& policies) {
   std::vector<PredictedRefusal> refusals;
-  predict_queue_limits(control, file, &refusals);
+  predict_limits(control, file, &refusals);
   for (const config::ExchangeDefinition& wanted : file.exchanges) {
     ExchangeRecord record;
     record.spec.name = wanted.name;

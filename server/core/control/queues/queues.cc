@@ -187,12 +187,9 @@ ErrorResult create_queue(Control& control, Vhost& vhost, const QueueDeclaration&
     return config::precondition_error("Cannot declare a server-named queue for type " +
                                       type_module(record.from_arguments->type));
   }
-  const std::int64_t queue_max = vhost.definition.limits.max_queues;
-  if (queue_max >= 0 && vhost.queue_count() >= static_cast<std::uint64_t>(queue_max)) {
-    return config::precondition_error("cannot declare queue '" + wanted.name +
-                                      "': queue limit in vhost '" + vhost.name + "' (" +
-                                      std::to_string(queue_max) + ") is reached");
-  }
+  if (auto refusal =
+          vhost.check_room(Held::kQueues, 1, "declare queue '" + wanted.name + "'", wanted.origin))
+    return refusal;
   if (control.stores_non_durable && !wanted.exclusive)
     record.store_id = control.turn.take_store_id();
   put_queue(control, vhost, wanted, std::move(record));
@@ -208,6 +205,8 @@ void put_queue(Control& control, Vhost& vhost, const QueueDeclaration& wanted, Q
   record.auto_delete = wanted.auto_delete;
   record.arguments = wanted.arguments;
   record.origin = wanted.origin;
+  record.extra_bytes = static_cast<std::uint32_t>(3 * wanted.name.size() + wanted.arguments.size());
+  vhost.queue_extra_bytes += record.extra_bytes;
   if (record.store_id == 0 && wanted.durable && !wanted.exclusive) {
     record.store_id = control.turn.take_store_id();
   }
@@ -242,6 +241,7 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   const QueueRecord& record = vhost.queues.at(name);
   if (auto* owner = control.connections.find(record.owner)) owner->exclusive_queues.erase(name);
   control.homes.release(record.id);
+  vhost.queue_extra_bytes -= record.extra_bytes;
   ++control.churn[NodeCount::kQueueDeleted];
   const bool is_visible = is_routable(name, record);
   if (record.from_arguments->holds_discards) vhost.routes.set_discarded_queue(std::nullopt);

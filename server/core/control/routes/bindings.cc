@@ -1,5 +1,6 @@
 #include "server/core/control/routes/bindings.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -44,6 +45,8 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
   if (auto error = refuse_binding(vhost, source.spec, change.binding)) {
     return reply(control.loop, std::move(error));
   }
+  if (auto refusal = check_room_for_bindings(vhost, {&change.binding, 1}, {}, change.origin))
+    return reply(control.loop, std::move(refusal));
   QueueRecord* leaving = vhost.find_queue(source.leaving_with);
   if (leaving != nullptr && leaving->deleting)
     return leaving->after_delete.push_back(control.turn.with_actor(again));
@@ -117,6 +120,17 @@ void change_binding(Control& control, const BindingChange& change,
     remove_bindings(control, *vhost, {*bound}, /*may_auto_delete=*/true);
   }
   control.turn.wait(changes_before, reply, again);
+}
+
+ErrorResult check_room_for_bindings(const Vhost& vhost, std::span<const exchange::Binding> added,
+                                    std::span<const exchange::Binding> removed,
+                                    config::Origin origin) {
+  const auto exists = [&vhost](const exchange::Binding& it) { return vhost.routes.contains(it); };
+  const std::ptrdiff_t growth = std::ssize(added) - std::ranges::count_if(added, exists) -
+                                std::ranges::count_if(removed, exists);
+  if (growth <= 0) return std::nullopt;
+  return vhost.check_room(Held::kBindings, static_cast<std::uint64_t>(growth),
+                          "bind '" + added.front().destination + "'", origin);
 }
 
 bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& binding,

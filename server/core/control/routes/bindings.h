@@ -1,5 +1,6 @@
 #pragma once
 
+#include <span>
 #include <vector>
 
 #include "server/core/control/control.h"
@@ -10,6 +11,10 @@ void change_binding(Control& control, const BindingChange& change, const Reply<E
 
 // Steps of other operations.
 
+// See Vhost::check_room(). Only a change that increases the number of bindings can be refused.
+ErrorResult check_room_for_bindings(const Vhost& vhost, std::span<const exchange::Binding> added,
+                                    std::span<const exchange::Binding> removed,
+                                    config::Origin origin = config::Origin::kClient);
 // False: it is there already.
 bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& binding,
                  config::Origin origin);

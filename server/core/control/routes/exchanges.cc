@@ -39,6 +39,11 @@ std::string atom_text(std::string_view type) {
   return type.find('-') == std::string_view::npos ? name : "'" + name + "'";
 }
 
+// The record and the routes each have a copy.
+std::int64_t exchange_extra_bytes_of(const exchange::ExchangeSpec& spec) {
+  return 2 * (std::ssize(spec.name) + std::ssize(spec.arguments));
+}
+
 std::string_view flag_text(bool value) {
   return value ? "true" : "false";
 }
@@ -126,6 +131,9 @@ void declare_exchange(Control& control, const ExchangeDeclaration& wanted,
     return reply(control.loop, std::move(error));
   }
   if (wanted.refusal_if_new) return reply(control.loop, wanted.refusal_if_new);
+  if (auto refusal = vhost->check_room(Held::kExchanges, 1,
+                                       "declare exchange '" + wanted.name + "'", wanted.origin))
+    return reply(control.loop, std::move(refusal));
   if (*type == exchange::ExchangeType::kDelayedMessage) {
     if (auto error = exchange::validate_delayed(protocol::FieldTable(wanted.arguments))) {
       return reply(control.loop, std::move(error));
@@ -195,10 +203,12 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
   emit_exchange_event(control.turn, LifecycleEvent::Kind::kExchangeCreated, vhost, record);
   control.turn.record_undo(vhost, [&control, spec = record.spec](Vhost& same) {
     same.routes.remove_exchange(spec.name);
-    same.exchanges.erase(spec.name);
+    if (same.exchanges.erase(spec.name) > 0)
+      same.exchange_extra_bytes -= exchange_extra_bytes_of(spec);
     control.watcher->note_changed(same, spec);
     control.turn.changed(same);
   });
+  vhost.exchange_extra_bytes += exchange_extra_bytes_of(record.spec);
   vhost.exchanges[wanted.name] = std::move(record);
   control.turn.changed(vhost);
 }
@@ -247,6 +257,7 @@ void take_exchange(Control& control, Vhost& vhost, const std::string& name, Remo
   if (is_stored(at->second)) control.turn.record(config::removal(put_change(vhost, at->second)));
   emit_exchange_event(control.turn, LifecycleEvent::Kind::kExchangeDeleted, vhost, at->second);
   control.watcher->note_changed(vhost, at->second.spec);
+  vhost.exchange_extra_bytes -= exchange_extra_bytes_of(at->second.spec);
   removal->exchanges.push_back(std::move(at->second));
   vhost.exchanges.erase(at);
   drop_delay_queue(control, vhost, removal->exchanges.back());
@@ -278,6 +289,7 @@ void restore(Control& control, Vhost& vhost, const Removal& removal) {
     if (exchange.spec.delay_queue && delays != vhost.queues.end()) delays->second.leaving = false;
     if (is_stored(exchange)) control.turn.record(put_change(vhost, exchange));
     const std::string name = exchange.spec.name;
+    vhost.exchange_extra_bytes += exchange_extra_bytes_of(exchange.spec);
     vhost.exchanges[name] = std::move(exchange);
   }
   for (const exchange::Binding& binding : removal.bindings) {

@@ -60,6 +60,12 @@ std::vector<exchange::Binding> router_replacements(const Vhost& vhost) {
   return all;
 }
 
+ErrorResult check_room_for_router(const Vhost& vhost, const std::string& queue) {
+  const std::string action = "subscribe '" + queue + "'";
+  if (auto refusal = vhost.check_room(Held::kBindings, 2, action)) return refusal;
+  return vhost.check_room(Held::kExchanges, vhost.exchanges.contains(queue) ? 0 : 1, action);
+}
+
 void put_subscription_router(Control& control, Vhost& vhost, const std::string& queue,
                              const std::string& rule) {
   ExchangeDeclaration router;
@@ -111,7 +117,11 @@ void bind_subscription(Control& control, const BindingChange& change, const std:
             : vhost->routes.contains(direct)) {
       first.binding = direct;
     } else {
-      if (topics.empty()) put_subscription_router(control, *vhost, queue, rule);
+      if (topics.empty()) {
+        if (auto refusal = check_room_for_router(*vhost, queue))
+          return reply(control.loop, std::move(refusal));
+        put_subscription_router(control, *vhost, queue, rule);
+      }
       if (could_be_direct) request_rule_format(control);
       first.binding.to_exchange = true;
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "config/model/refusals.h"
@@ -145,6 +146,17 @@ ErrorResult ensure_session_queue(Control& control, Vhost& vhost, const SessionCh
   return create_queue(control, vhost, wanted);
 }
 
+ErrorResult check_room_for_change(const Vhost& vhost, const SessionChange& change) {
+  std::vector<exchange::Binding> added = change.bind;
+  std::set<std::string_view> new_exchanges;
+  for (const exchange::Binding& group : change.groups) {
+    added.push_back(group);
+    if (!vhost.exchanges.contains(group.destination)) new_exchanges.insert(group.destination);
+  }
+  if (auto refusal = check_room_for_bindings(vhost, added, change.unbind)) return refusal;
+  return vhost.check_room(Held::kExchanges, new_exchanges.size(), "add a shared subscription");
+}
+
 // Everything that can fail comes before the first binding.
 ErrorResult prepare_change(Control& control, Vhost& vhost, const SessionChange& change) {
   if (vhost.leaving) return config::no_queue_error(change.client_id, vhost.name);
@@ -153,6 +165,7 @@ ErrorResult prepare_change(Control& control, Vhost& vhost, const SessionChange& 
       continue;
     if (auto error = check_source(vhost, binding)) return error;
   }
+  if (auto error = check_room_for_change(vhost, change)) return error;
   if (auto error = ensure_session_queue(control, vhost, change)) return error;
   for (const exchange::Binding& group : change.groups) {
     if (auto error = check_source(vhost, group)) return error;

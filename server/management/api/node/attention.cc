@@ -20,9 +20,15 @@ bool shows_finding(Call& call, const Finding& it) {
   // Every user may see alarms, because they block all publishers.
   if (it.kind == "node") return it.severity == Severity::kAlarm || call.has(Role::kMonitoring);
   if (!selects(call, "vhost", it.vhost)) return false;
-  if (it.kind == "client") return call.sees(it.vhost);
+  if (it.kind == "client" || it.kind == "limit") return call.sees(it.vhost);
   if ((it.kind == "shovel" || it.kind == "upstream") && !sees_links(call)) return false;
   return call.sees_objects_in(it.vhost);
+}
+
+Viewer viewer_of(Call& call) {
+  return {[&call](const std::string& vhost) { return call.sees(vhost); },
+          [&call](const std::string& vhost) { return call.sees_objects_in(vhost); },
+          [&call](const std::string& user) { return call.sees_clients_of(user); }};
 }
 
 HttpResponse list_findings(Call& call, const std::vector<Finding>& findings) {
@@ -45,9 +51,9 @@ HttpResponse get_attention(Call& call) {
       find_suspects(call.node, call.history, most, [&call](const std::string& vhost) {
         return selects(call, "vhost", vhost) && call.sees_objects_in(vhost);
       });
-  std::vector<Finding> findings = all_findings(
-      call.node, suspects, call.history, call.management.shovels, call.management.federation,
-      [&call](const std::string& user) { return call.sees_clients_of(user); });
+  std::vector<Finding> findings =
+      all_findings(call.node, suspects, call.history, call.management.shovels,
+                   call.management.federation, viewer_of(call));
   if (!paging) return list_findings(call, findings);
   std::erase_if(findings, [&call](const Finding& it) { return !shows_finding(call, it); });
   Listing list(call);
@@ -58,7 +64,7 @@ HttpResponse get_attention(Call& call) {
 }
 
 HttpResponse get_alarms(Call& call) {
-  return list_findings(call, alarm_findings(call.node, NodeState(call.node)));
+  return list_findings(call, alarm_findings(call.node, NodeState(call.node), viewer_of(call)));
 }
 
 // A loss is dismissed for all users, so seeing it is not enough.

@@ -15,6 +15,7 @@
 #include "config/rabbitmq/compatible_version.h"
 #include "config/rabbitmq/enabled_plugins.h"
 #include "server/core/clients/loop_connections.h"
+#include "server/core/control/control.h"
 #include "server/management/api/clients/connections.h"
 #include "server/management/api/definitions/catalog_calls.h"
 #include "server/management/api/endpoints.h"
@@ -160,18 +161,32 @@ HttpResponse get_overview(Call& call) {
   });
 }
 
-// Reports memory in Erlang's categories: "binary" is messages, and "other_system" is the rest.
-void write_memory(JsonWriter& out, const NodeState& state) {
+// Reports memory in Erlang's categories: "binary" is messages, objects have estimates, and
+// "other_system" is the rest.
+void write_memory(JsonWriter& out, const BrokerContext& node, const NodeState& state) {
   const std::uint64_t total = state.counts[NodeCount::kMemory];
+  const ObjectAccounts::List accounts = node.loops.control().part<Control>().accounts.all();
+  std::uint64_t rest = total - state.message_memory;
+  const auto take = [&](std::initializer_list<Held> kinds) {
+    std::uint64_t bytes = 0;
+    for (const auto& account : accounts) {
+      for (const Held kind : kinds) bytes += account->bytes(kind);
+    }
+    bytes = std::min(bytes, rest);
+    rest -= bytes;
+    return bytes;
+  };
   out.object("memory", [&] {
-    out.field("strategy", "rss")
-        .field("binary", state.message_memory)
-        .field("other_system", total - state.message_memory);
+    out.field("strategy", "rss").field("binary", state.message_memory);
+    out.field("connection_other", take({Held::kConnections}));
+    out.field("connection_channels", take({Held::kChannels, Held::kConsumers, Held::kLinks}));
+    out.field("queue_procs", take({Held::kQueues}));
+    out.field("mnesia", take({Held::kExchanges, Held::kBindings}));
+    out.field("other_system", rest);
     out.object("total",
                [&] { out.field("rss", total).field("allocated", total).field("erlang", total); });
-    for (const char* key : {"connection_readers", "connection_writers", "connection_channels",
-                            "connection_other", "queue_procs", "quorum_queue_procs", "plugins",
-                            "other_proc", "metrics", "mgmt_db", "mnesia", "other_ets", "msg_index",
+    for (const char* key : {"connection_readers", "connection_writers", "quorum_queue_procs",
+                            "plugins", "other_proc", "metrics", "mgmt_db", "other_ets", "msg_index",
                             "code", "atom", "allocated_unused", "reserved_unallocated"})
       out.field(key, 0);
   });
@@ -229,7 +244,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
   const Rates rates(call);
   rates.resources(out, call.history.of(state));
   rates.churn(out, call.history.of(state));
-  if (call.asks("memory")) write_memory(out, state);
+  if (call.asks("memory")) write_memory(out, node, state);
 }
 
 HttpResponse get_nodes(Call& call) {
@@ -257,7 +272,7 @@ HttpResponse get_nodes(Call& call) {
 
 HttpResponse get_memory(Call& call) {
   require_found(call["node"] == call.node.name);
-  return call.object([&](JsonWriter& out) { write_memory(out, NodeState(call.node)); });
+  return call.object([&](JsonWriter& out) { write_memory(out, call.node, NodeState(call.node)); });
 }
 
 HttpResponse list_attempts(Call& call) {

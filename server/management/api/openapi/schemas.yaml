@@ -719,7 +719,7 @@ ImportReport:
 Finding:
   severity: alarm|warning|notice
   trouble: string The code of the problem. The manual's page on monitoring lists the codes.
-  kind: node|vhost|queue|exchange|client|shovel|upstream|policy
+  kind: node|vhost|queue|exchange|client|shovel|upstream|policy|limit
   vhost: string
   name: string
   text: string A description for people.
@@ -816,7 +816,7 @@ Overview:
   node_tags: Placeholder
   sample_retention_policies: Placeholder
 MemoryReport: &memory
-  memory: object Bytes in Erlang's categories. `binary` is messages, `other_system` is the rest, and `total.rss` is their sum.
+  memory: object Bytes in Erlang's categories. `binary` is messages. `connection_other` (connections), `connection_channels` (channels, consumers and links), `queue_procs` (queues) and `mnesia` (exchanges and bindings) are estimates. `other_system` is the rest, and `total.rss` is their sum.
 Node:
   <<: [*broker, *churn, *memory]
   name: string

@@ -14,7 +14,7 @@ const QUEUE_TROUBLES =
 
 /** @param {FullFinding} it */
 function subjectOf(it) {
-  if (it.deleted) return shortened(it.name, 64);
+  if (it.deleted || it.kind === 'limit') return shortened(it.name, 64);
   if (it.kind === 'upstream') return linkTo('federation', {}, it.name);
   if (it.kind === 'policy') return linkTo('policies', {}, it.name);
   if (it.kind === 'shovel') return linkTo('shovels', {}, it.name);

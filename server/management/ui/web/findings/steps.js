@@ -89,6 +89,7 @@ function objectSteps(it) {
   const { vhost, name } = it;
   if (it.trouble === 'config_drift' || it.trouble === 'change_held') return false;
   if (it.kind === 'queue') return queueSteps(it);
+  if (it.kind === 'limit') return hasTag('administrator') && open('step.vhost', 'vhost', { name: vhost });
   if (it.kind === 'node') return nodeStep(it);
   if (it.kind === 'vhost') return open('step.largest', 'queues', { in: vhost, sort: '-message_bytes' });
   if (it.kind === 'client') return clientStep(it);

@@ -76,6 +76,8 @@ const about = () => [
       ['node.pid', it.os_pid],
       ['node.cores', it.processors],
       ['node.message_memory', sayBytes(it.memory.binary)],
+      ['node.client_memory', sayBytes(it.memory.connection_other + it.memory.connection_channels)],
+      ['node.definition_memory', sayBytes(it.memory.queue_procs + it.memory.mnesia)],
       ['node.other_memory', sayBytes(it.memory.other_system)],
       ['node.data', it.db_dir],
       ['node.configuration', it.config_files.join()],
