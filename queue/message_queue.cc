@@ -298,6 +298,10 @@ QueueCounts MessageQueue::counts() const {
                      parts_.ready.body_bytes(), unacked_bytes, parts_.paged.count(),
                      parts_.dead.size()};
   counts.dead_bytes = parts_.dead.body_bytes();
+  if (const OffloadedMessages* offloaded = parts_.paged.offloaded()) [[unlikely]] {
+    counts.offloaded = offloaded->totals(Offloaded::State::kUnacked).count +
+                       offloaded->totals(Offloaded::State::kSettling).count;
+  }
   limits_.add_waiting_to(&counts);
   if (const HeldDeaths::Waiting* held = held_.waiting()) [[unlikely]] {
     counts.unacked -= held->count;

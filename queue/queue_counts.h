@@ -24,6 +24,9 @@ struct QueueCounts {
   bool is_forwarding = false;  // Dead letters only wait for their turn to be written.
   bool has_cycle = false;      // A cycle holds back kept dead letters. The queue's owner sets this.
   std::uint64_t dead_bytes = 0;  // the bodies of `dead`
+  std::uint64_t offloaded = 0;   // of those unacked, in pages only
+
+  std::uint64_t on_disk_only() const { return paged + offloaded; }
 };
 
 // Messages that have died, by what became of them (dropped, passed on, kept until they are passed

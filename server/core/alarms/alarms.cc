@@ -30,7 +30,9 @@ bool same_nodes(const std::vector<LowDisk>& a, const std::vector<LowDisk>& b) {
 std::uint64_t memory_of_all_messages() {
   const auto counted =
       static_cast<std::uint64_t>(std::max<std::int64_t>(queue::MemoryCount::total(), 0));
-  return std::max(counted, TransactionShare::total()) + OutputCopyShare::total();
+  const auto entries =
+      static_cast<std::uint64_t>(std::max<std::int64_t>(queue::EntryCount::total(), 0));
+  return std::max(counted, TransactionShare::total()) + entries + OutputCopyShare::total();
 }
 
 }  // namespace

@@ -87,9 +87,9 @@ void write_queue_sizes(Objects<QueueState>& all) {
   all.write("queue_process_memory_bytes", "Memory of the queue and its messages",
             [](auto& it) { return it.memory; });
   all.write("queue_messages_ram", "Messages in memory",
-            [](auto& it) { return it.messages() - it.depth.paged; });
+            [](auto& it) { return it.messages() - it.depth.on_disk_only(); });
   all.write("queue_messages_paged_out", "Messages on the disk only",
-            [](auto& it) { return it.depth.paged; });
+            [](auto& it) { return it.depth.on_disk_only(); });
   all.write("queue_messages_persistent", "Persistent messages",
             [](auto& it) { return it.persistent; });
   all.write("queue_messages_bytes", "Bodies of all messages", [](auto& it) { return it.bytes(); });
@@ -112,12 +112,13 @@ void write_queue_sizes(Objects<QueueState>& all) {
 void write_derived_sizes(Objects<QueueState>& all, const QueueSums& sums) {
   all.write("queue_messages_ready_ram", "Ready messages in memory",
             [](auto& it) { return it.depth.ready - it.depth.paged; });
-  all.count("queue_messages_unacked_ram", "Unacknowledged messages in memory", Count::kUnacked);
+  all.write("queue_messages_unacked_ram", "Unacknowledged messages in memory",
+            [](auto& it) { return it.depth.unacked - it.depth.offloaded; });
   all.write_total("queue_messages_ram_bytes", "Bodies in memory, estimated",
                   sums.state.bytes() - sums.paged_bytes,
-                  [](auto& it) { return it.bytes() - it.bytes_of(it.depth.paged); });
+                  [](auto& it) { return it.bytes() - it.bytes_of(it.depth.on_disk_only()); });
   all.write_total("queue_messages_paged_out_bytes", "Bodies on the disk only, estimated",
-                  sums.paged_bytes, [](auto& it) { return it.bytes_of(it.depth.paged); });
+                  sums.paged_bytes, [](auto& it) { return it.bytes_of(it.depth.on_disk_only()); });
   all.write_total("queue_messages_persistent_bytes", "Persistent bodies, estimated",
                   sums.persistent_bytes, [](auto& it) { return it.bytes_of(it.persistent); });
 }

@@ -90,11 +90,12 @@ void QueueSums::add(const QueueState& queue) {
   state.depth.ready_bytes += queue.depth.ready_bytes;
   state.depth.unacked_bytes += queue.depth.unacked_bytes;
   state.depth.paged += queue.depth.paged;
+  state.depth.offloaded += queue.depth.offloaded;
   state.depth.consumers += queue.depth.consumers;
   state.persistent += queue.persistent;
   state.memory += queue.memory;
   if (queue.messages() > 0) {
-    paged_bytes += queue.bytes_of(queue.depth.paged);
+    paged_bytes += queue.bytes_of(queue.depth.on_disk_only());
     persistent_bytes += queue.bytes_of(queue.persistent);
   }
   if (!queue.stream) return;

@@ -195,14 +195,16 @@ bool SocketConnection::may_read() const {
   return phase() == Phase::kClosed || (!has_ended() && !input_waits() && !output_.replies_wait());
 }
 
-bool SocketConnection::input_waits() const {
+InputHold SocketConnection::input_hold() const {
   loop_->assert_home();
   const PublishThrottle& throttle = client().throttle();
-  return is_paused() || (throttle.holds() && !lingers()) ||
-         (throttle.has_published() && paging_of(*loop_).holds_publishers()) ||
-         (fills_backlog_ && paging_of(*loop_).writes_backlog()) ||
-         (adds_replies_ && is_open() && replies_exceed_budget()) ||
-         (large_input_ && large_input_->waits() && is_open()) || in_flight_bytes_ > kInFlightBytes;
+  if (is_paused()) return InputHold::kPause;
+  if (throttle.holds() && !lingers()) return InputHold::kThrottle;
+  if (throttle.has_published() && paging_of(*loop_).holds_publishers()) return InputHold::kSlowDisk;
+  if (fills_backlog_ && paging_of(*loop_).writes_backlog()) return InputHold::kOwnBacklog;
+  if (adds_replies_ && is_open() && replies_exceed_budget()) return InputHold::kUnreadReplies;
+  if (large_input_ && large_input_->waits() && is_open()) return InputHold::kLargeMessage;
+  return in_flight_bytes_ > kInFlightBytes ? InputHold::kOtherLoop : InputHold::kNone;
 }
 
 void SocketConnection::on_ready(Socket::Ready what) {

@@ -10,6 +10,7 @@
 
 #include "server/core/clients/connection.h"
 #include "server/core/clients/socket/client_output.h"
+#include "server/core/clients/socket/input_hold.h"
 #include "server/core/clients/socket/large_input.h"
 #include "server/core/clients/socket/socket_reader.h"
 #include "server/core/clients/socket/socket_watchdog.h"
@@ -155,7 +156,8 @@ class SocketConnection : public Connection {
   ClientOutput& client_output() { return output_; }
   bool may_read() const;
   // Input cannot be handled now, and not because of the client.
-  bool input_waits() const;
+  bool input_waits() const { return input_hold() != InputHold::kNone; }
+  InputHold input_hold() const;
   void count_received(std::size_t bytes);
   void process(std::string_view input);
   void go_on() override;

@@ -56,12 +56,8 @@ void DiscardBound::recount() {
   std::erase_if(queues_,
                 [this](const auto& it) { return queues_of(loop_).find(it.first) == nullptr; });
   for (auto& [id, bytes] : queues_) {
-    QueueHost* host = queues_of(loop_).find(id);
-    bytes = host->core().view().stored_bytes();
-    for (const MessageSeq seq : host->core().view().held_seqs()) {
-      if (const auto held = host->core().view().look_at_held(seq))
-        bytes += queue::stored_bytes_of(*held->entry.message);
-    }
+    queue::QueueView view = queues_of(loop_).find(id)->core().view();
+    bytes = view.stored_bytes() + view.stored_bytes_of_held();
     bytes_ += bytes;
   }
   const std::uint64_t share = equal_share();

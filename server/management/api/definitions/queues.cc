@@ -135,15 +135,17 @@ class QueueAnswer {
       });
     }
     write_idle(out, trend);
-    out.field("messages_persistent", state.persistent).field("messages_paged_out", depth.paged);
-    out.field("messages_ram", state.messages() - depth.paged)
+    out.field("messages_persistent", state.persistent)
+        .field("messages_paged_out", depth.on_disk_only());
+    out.field("messages_ram", state.messages() - depth.on_disk_only())
         .field("messages_ready_ram", depth.ready - depth.paged);
-    out.field("messages_unacknowledged_ram", depth.unacked).field("message_bytes", state.bytes());
+    out.field("messages_unacknowledged_ram", depth.unacked - depth.offloaded)
+        .field("message_bytes", state.bytes());
     out.field("message_bytes_ready", depth.ready_bytes)
         .field("message_bytes_unacknowledged", depth.unacked_bytes);
     out.field("message_bytes_persistent", state.bytes_of(state.persistent));
-    out.field("message_bytes_ram", state.bytes() - state.bytes_of(depth.paged))
-        .field("message_bytes_paged_out", state.bytes_of(depth.paged));
+    out.field("message_bytes_ram", state.bytes() - state.bytes_of(depth.on_disk_only()))
+        .field("message_bytes_paged_out", state.bytes_of(depth.on_disk_only()));
     if (state.stream) write_stream(out, *state.stream);
     if (state.keeps_purged) out.field("keeps_purged", true);
     if (depth.dead > 0) out.field("messages_dlx", depth.dead);

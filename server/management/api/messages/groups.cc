@@ -12,13 +12,11 @@
 #include "config/model/redelivery_keys.h"
 #include "protocol/base/words.h"
 #include "server/core/queues/delivery/message_field_reader.h"
-#include "server/core/queues/home_queues.h"
 #include "server/core/queues/inspection/browser.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/lists.h"
 #include "server/management/api/messages/browsing.h"
 #include "server/management/api/messages/unacked.h"
-#include "server/runtime/loop/call.h"
 
 // Lists the groups of a queue with x-group-by. A queue keeps only the hashes of keys, and may not
 // have looked at its backlog yet, so this reads the messages on the worker thread.
@@ -63,7 +61,6 @@ class GroupCensus {
   static constexpr std::size_t kGroupsMax = 100'000;
   static constexpr std::size_t kDeliveriesWithHolder = 10'000;
   static constexpr std::size_t kHoldersMax = 10;
-  static constexpr std::size_t kUnackedBatch = 1000;
   static constexpr MonotonicMs kTimeMaxMs = 20'000;
 
   // Returns null if the group is not listed.
@@ -99,40 +96,20 @@ class GroupCensus {
     if (holders->size() < kHoldersMax) holders->push_back(delivery);
   }
 
-  template <typename Read>
-  void read_queue(const Read& read) const {
-    call_on(call_.node.loops.at(row_.listed.id.loop), [&](Loop& home) {
-      if (QueueHost* host = queues_of(home).find(row_.listed.id)) read(host->core());
-    });
-  }
-
-  // Removes a batch from *seqs, and returns those of its messages that a client still has.
-  std::vector<queue::Entry> read_unacked(std::vector<MessageSeq>* seqs) const {
-    const std::size_t begin = seqs->size() - std::min(seqs->size(), kUnackedBatch);
-    std::vector<queue::Entry> entries;
-    read_queue([&](queue::MessageQueue& core) {
-      for (std::size_t i = begin; i < seqs->size(); ++i) {
-        const auto held = core.view().look_at_held((*seqs)[i]);
-        if (held && !held->is_dead) entries.push_back(held->entry);
-      }
-    });
-    seqs->resize(begin);
-    return entries;
-  }
-
   void count_unacked() {
     std::unordered_map<std::uint64_t, UnackedMessage> deliveries;
     for (const UnackedMessage& it :
          oldest_unacked_messages(call_.node, connections_, row_.listed.id, kDeliveriesWithHolder))
       deliveries.emplace(it.seq.value, it);
-    std::vector<MessageSeq> seqs;
-    read_queue([&](queue::MessageQueue& core) { seqs = core.view().held_seqs(); });
-    while (!seqs.empty() && has_time()) {
-      for (const queue::Entry& entry : read_unacked(&seqs)) {
-        GroupTotals* group = add(entry);
+    QueueBrowser browser(call_.node.loops, row_.listed.id);
+    browser.continue_at({.in_held = true, .end = UINT64_MAX});
+    for (auto batch = browser.next_held(); !batch.empty() && has_time();
+         batch = browser.next_held()) {
+      for (const queue::HeldEntry& held : batch) {
+        GroupTotals* group = held.is_dead ? nullptr : add(held.entry);
         if (group == nullptr) continue;
         ++group->unacked;
-        const auto delivery = deliveries.find(entry.seq.value);
+        const auto delivery = deliveries.find(held.entry.seq.value);
         if (delivery != deliveries.end()) add_holder(delivery->second, &group->holders);
       }
     }
