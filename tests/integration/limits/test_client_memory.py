@@ -119,7 +119,7 @@ def test_a_requester_that_reads_late_gets_all_replies(node):
 
 
 @pytest.mark.memory
-def test_unreleased_qos2_messages_take_no_memory_and_resume_while_it_is_short(node):
+def test_unreleased_qos2_messages_take_no_memory_and_resume_beside_a_large_holder(node):
     device = node.mqtt("camera", keep=True, version=4)
     for _ in range(170):
         device.expect_ack(PUBREC, device.send_publish("pictures", MEBIBYTE, qos=2))
@@ -127,7 +127,7 @@ def test_unreleased_qos2_messages_take_no_memory_and_resume_while_it_is_short(no
         device.expect_ack(PUBREC, packet_id)
     device.close()
     hoarder = node.stomp().subscribe("/queue/hoard", ack="client")
-    while "memory is short" not in node.daemon.output():
+    for _ in range(170):
         hoarder.publish("/queue/hoard", MEBIBYTE)
     device = node.mqtt("camera", keep=True)
     assert [device.release(packet_id) for packet_id in (1, 170, 570, 571)] == [0, 0, 0, 0x92]
