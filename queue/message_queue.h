@@ -265,8 +265,8 @@ class MessageQueue {
 
   // Gives its consumer the credit back. Empty: it is not offloaded and unacked.
   std::optional<Offloaded> end_delivery(MessageSeq seq);
-  void requeue_offloaded(MessageSeq seq, ReturnKind kind, const Amendment* amendment,
-                         Effects* effects);
+  void requeue_offloaded(MessageSeq seq, ReturnKind kind, MonotonicMs now,
+                         const Amendment* amendment, Effects* effects);
   void put_back(MessageSeq seq, Offloaded message);
   void discard_offloaded(MessageSeq seq, Offloaded message, DeadLetterReason reason,
                          const Amendment* amendment, Effects* effects);

@@ -93,7 +93,7 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
   for (MessageSeq seq : seqs) {
     auto unacked = parts_.unacked.take(seq);
     if (!unacked) {
-      requeue_offloaded(seq, kind, amendment, effects);
+      requeue_offloaded(seq, kind, now, amendment, effects);
       continue;
     }
     Entry entry = std::move(unacked->entry);
@@ -174,8 +174,8 @@ std::optional<Offloaded> MessageQueue::end_delivery(MessageSeq seq) {
   return message;
 }
 
-void MessageQueue::requeue_offloaded(MessageSeq seq, ReturnKind kind, const Amendment* amendment,
-                                     Effects* effects) {
+void MessageQueue::requeue_offloaded(MessageSeq seq, ReturnKind kind, MonotonicMs now,
+                                     const Amendment* amendment, Effects* effects) {
   std::optional<Offloaded> message = end_delivery(seq);
   if (!message) return;
   const bool stores_count = parts_.settings.uses_delivery_count() &&
@@ -183,7 +183,7 @@ void MessageQueue::requeue_offloaded(MessageSeq seq, ReturnKind kind, const Amen
   // A retry time is written into the message.
   if (amendment != nullptr || (has_retries(parts_.settings) && kind != ReturnKind::kUnprocessed) ||
       (stores_count && !parts_.budget.may_store_return_in_page()))
-    return settle_after_read(seq, *message, {kind, copy_of(amendment)}, effects);
+    return settle_after_read(seq, *message, {kind, copy_of(amendment), now}, effects);
   if (!count_return(*message, kind))
     return discard_offloaded(seq, *message, DeadLetterReason::kDeliveryLimit, nullptr, effects);
   if (stores_count) parts_.paged.store_return(seq, *message, effects);
@@ -284,7 +284,7 @@ void MessageQueue::reload(Page& page, const std::vector<LoadedMessage>& messages
     parts_.selection->regroup(parts_.unacked_in_groups());
   for (const auto& [seq, pending] : settlements) {
     if (pending->requeue) {
-      requeue({&seq, 1}, *pending->requeue, now, effects,
+      requeue({&seq, 1}, *pending->requeue, pending->returned_at, effects,
               pending->amendment ? &*pending->amendment : nullptr);
     } else if (const auto unacked = parts_.unacked.take(seq)) {
       departures_.drop(unacked->entry, {.because = kCannotReceive}, effects);

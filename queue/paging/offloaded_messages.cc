@@ -88,7 +88,8 @@ OffloadedMessages::Totals OffloadedMessages::unacked() const {
 std::uint64_t OffloadedMessages::add_settlement(PendingSettlement settlement) {
   // The messages of a channel that closes share one.
   if (const auto last = this->settlement(last_settlement_);
-      last && !last->amendment && !settlement.amendment && last->requeue == settlement.requeue)
+      last && !last->amendment && !settlement.amendment && last->requeue == settlement.requeue &&
+      last->returned_at == settlement.returned_at)
     return last_settlement_;
   settlements_[++last_settlement_].settlement =
       std::make_shared<PendingSettlement>(std::move(settlement));

@@ -49,6 +49,7 @@ inline constexpr std::uint64_t kUnackedEntryBytes = 52;
 struct PendingSettlement {
   std::optional<ReturnKind> requeue = {};  // empty: the message is dropped, or dies
   std::optional<Amendment> amendment = {};
+  MonotonicMs returned_at = 0;  // A retry delay counts from here, and not from the read.
 };
 
 // The offloaded messages of one queue. Those in the state kReady count in the ready list and among

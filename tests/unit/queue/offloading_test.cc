@@ -135,17 +135,23 @@ TEST(Offloading, AReturnedMessageExpiresUnasked) {
   EXPECT_EQ(it.seqs_of(Kind::kDeadLetter), (Seqs{3, 4, 17}));
 }
 
-TEST(Offloading, ARetryWaitsItsDelay) {
+TEST(Offloading, ARetryWaitsItsDelayFromTheReturn) {
   config::QueueSettings settings;
   settings.retry_type = config::RetryType::kAll;
   settings.retry_min_ms = 300;
   Holder it(settings);
-  it.settle(SettleKind::kRequeueFailed, from_to(1, 20));
+  it.publish("in memory");
+  it.pump();
+  it.seen.clear();
+  const Seqs all = from_to(1, 21);
+  const std::vector<MessageSeq> seqs(all.begin(), all.end());
+  it.queue.settle(SettleKind::kRequeueFailed, seqs, it.now, &it.effects);
+  it.now += 100;  // The disk takes that long.
   it.pump();
   EXPECT_EQ(it.seqs_of(Kind::kDeliver), Seqs());
-  it.queue.on_timer(it.now += 300, &it.effects);
+  it.queue.on_timer(it.now += 200, &it.effects);
   it.pump();
-  EXPECT_EQ(it.seqs_of(Kind::kDeliver), from_to(1, 20));
+  EXPECT_EQ(it.seqs_of(Kind::kDeliver), all);
 }
 
 TEST(Offloading, DeduplicationThatIsTurnedOnKnowsTheirValues) {
