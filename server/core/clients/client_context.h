@@ -103,6 +103,9 @@ class ClientContext {
   // Whether the fixed queue also stores transient messages. Their properties do not change.
   bool stores_transient() const { return stores_transient_; }
   void set_stores_transient(bool stores) { stores_transient_ = stores; }
+  // It is the destination of a link whose source is in the same vhost.
+  bool moves_within_vhost() const { return moves_within_vhost_; }
+  void set_moves_within_vhost(bool moves) { moves_within_vhost_ = moves; }
   // The client is a shovel or a federation link of this or another Leveret.
   bool is_link() const { return is_link_; }
   void set_is_link(bool is_link) { is_link_ = is_link; }
@@ -186,6 +189,7 @@ class ClientContext {
   std::int64_t channels_max_ = -1;
   bool may_impersonate_ = false;
   bool stores_transient_ = false;
+  bool moves_within_vhost_ = false;
   bool is_link_ = false;
   bool may_own_queues_ = false;
   bool takes_trailers_ = false;

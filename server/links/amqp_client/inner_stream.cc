@@ -13,8 +13,7 @@
 namespace leveret::server {
 
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               const std::string& fixed_queue, const std::string& shovel_queue,
-                               bool stores_transient, std::optional<std::uint32_t> frame_max,
+                               const InnerRole& role, std::optional<std::uint32_t> frame_max,
                                std::string* name) {
   const ConnectionId id = next_internal_connection_id();
   std::array<int, 2> ends{};
@@ -30,9 +29,10 @@ ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::st
     const auto session = std::make_shared<Session>(loop, id, std::move(*transport),
                                                    ConnectionKind::kShovel, frame_max);
     session->client().set_identity(user);
-    session->client().set_fixed_queue(fixed_queue);
-    if (!shovel_queue.empty()) session->client().set_shovel_queue(shovel_queue);
-    session->client().set_stores_transient(stores_transient);
+    session->client().set_fixed_queue(role.fixed_queue);
+    if (!role.shovel_queue.empty()) session->client().set_shovel_queue(role.shovel_queue);
+    session->client().set_stores_transient(role.stores_transient);
+    session->client().set_moves_within_vhost(role.moves_within_vhost);
     connections_of(loop).accept(session);
   });
   return {ends[1], WaitTimeout()};

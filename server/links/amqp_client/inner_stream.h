@@ -11,14 +11,21 @@
 
 namespace leveret::server {
 
+// What the ClientContext of an inner connection is told; its functions explain these.
+struct InnerRole {
+  std::string fixed_queue;
+  std::string shovel_queue;
+  bool stores_transient = false;
+  bool moves_within_vhost = false;
+};
+
 // An AMQP connection of a shovel to this broker, which needs no port and no password. The same
 // shovel code then serves local and remote ends, and a local end goes through a ClientContext like
-// any client. `host`: where the user is said to be. `fixed_queue` and `stores_transient`: see
-// ClientContext. Any thread. `frame_max`: in place of limits.frame_max.
-// *name gets the name under which the connection is listed. Throws std::system_error.
+// any client. `host`: where the user is said to be. Any thread. `frame_max`: in place of
+// limits.frame_max. *name gets the name under which the connection is listed. Throws
+// std::system_error.
 ClientStream open_inner_stream(Loops& loops, const Identity& user, const std::string& host,
-                               const std::string& fixed_queue, const std::string& shovel_queue,
-                               bool stores_transient, std::optional<std::uint32_t> frame_max,
+                               const InnerRole& role, std::optional<std::uint32_t> frame_max,
                                std::string* name);
 
 }  // namespace leveret::server

@@ -48,10 +48,16 @@ void LinkEnd::begin_attempt() {
     std::optional<std::uint32_t> frame_max;
     if (is_destination_ || context_.settings.destination.uris.front().host.empty())
       frame_max = AmqpClient::kFrameBytesMax;
+    InnerRole role{"", context_.own_queue, context_.stores_transient};
+    if (is_destination_) {
+      const auto is_same_vhost = [this](const auto& source) {
+        return source.host.empty() && config::vhost_of(source) == config::vhost_of(uri());
+      };
+      role = {context_.fixed_queue, "", context_.stores_transient,
+              std::ranges::all_of(context_.settings.source.uris, is_same_vhost)};
+    }
     return log_in(open_inner_stream(context_.services.loops, rights.identity_for(uri()),
-                                    rights.host(), is_destination_ ? context_.fixed_queue : "",
-                                    is_destination_ ? "" : context_.own_queue,
-                                    context_.stores_transient, frame_max, &local_name_));
+                                    rights.host(), role, frame_max, &local_name_));
   }
   // A resolver may need several of its own timeouts to reach a name server that works.
   deadline_ = LinkClock::now() + std::chrono::minutes(1);

@@ -190,6 +190,11 @@ def test_workers_that_feed_themselves_stop_at_a_ceiling(full):
         full.api("DELETE", "queues/%2F/results")
 
 
+def test_a_shovel_within_the_vhost_continues(full):
+    put_shovel(full.api, src_queue="jobs", dest_queue="results")
+    full.amqp().await_ready("results", 10)
+
+
 def test_a_shovel_waits_and_the_api_refuses(full):
     source = full.amqp(vhost="other")
     publish_many(source, "", keep(source, "out"), b"late", 1)

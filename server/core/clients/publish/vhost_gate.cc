@@ -77,6 +77,8 @@ void VhostGate::note_consumer_behind(std::size_t bytes) {
 }
 
 bool VhostGate::is_exempt() {
+  // Its acks are on another connection.
+  if (connection_.client().moves_within_vhost()) return quota_->bytes() < ceiling();
   if (spent_ >= allowance_) renew_allowance();
   return (spent_ < allowance_ || prelude_ > 0) && quota_->bytes() < ceiling();
 }
