@@ -265,6 +265,9 @@ class MessageQueue {
 
   // Gives its consumer the credit back. Empty: it is not offloaded and unacked.
   std::optional<Offloaded> end_delivery(MessageSeq seq);
+  // As requeue(), without the length limits.
+  void make_ready(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
+                  Effects* effects, const Amendment* amendment);
   void requeue_offloaded(MessageSeq seq, ReturnKind kind, MonotonicMs now,
                          const Amendment* amendment, Effects* effects);
   void put_back(MessageSeq seq, Offloaded message);

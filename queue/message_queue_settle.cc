@@ -89,6 +89,12 @@ bool MessageQueue::count_return(Returned& message, ReturnKind kind) const {
 
 void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
                            Effects* effects, const Amendment* amendment) {
+  make_ready(seqs, kind, now, effects, amendment);
+  limits_.enforce(effects);
+}
+
+void MessageQueue::make_ready(std::span<const MessageSeq> seqs, ReturnKind kind, MonotonicMs now,
+                              Effects* effects, const Amendment* amendment) {
   bool groups_changed = false;
   for (MessageSeq seq : seqs) {
     auto unacked = parts_.unacked.take(seq);
@@ -116,7 +122,6 @@ void MessageQueue::requeue(std::span<const MessageSeq> seqs, ReturnKind kind, Mo
     put_back(std::move(entry), due);
   }
   if (groups_changed) parts_.selection->regroup(parts_.unacked_in_groups());
-  limits_.enforce(effects);
 }
 
 std::optional<MonotonicMs> MessageQueue::schedule_retry(Entry& entry, ReturnKind kind,
@@ -284,8 +289,8 @@ void MessageQueue::reload(Page& page, const std::vector<LoadedMessage>& messages
     parts_.selection->regroup(parts_.unacked_in_groups());
   for (const auto& [seq, pending] : settlements) {
     if (pending->requeue) {
-      requeue({&seq, 1}, *pending->requeue, pending->returned_at, effects,
-              pending->amendment ? &*pending->amendment : nullptr);
+      make_ready({&seq, 1}, *pending->requeue, pending->returned_at, effects,
+                 pending->amendment ? &*pending->amendment : nullptr);
     } else if (const auto unacked = parts_.unacked.take(seq)) {
       departures_.drop(unacked->entry, {.because = kCannotReceive}, effects);
     }

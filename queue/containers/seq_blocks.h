@@ -85,6 +85,22 @@ class SeqMap {
   }
   // The lowest seq that is at least `from`, or kEverything.
   std::uint64_t first_from(std::uint64_t from) const { return first_in_blocks(blocks_, from); }
+  // The highest seq up to `last` whose value is wanted, or 0.
+  template <typename IsWanted>
+  std::uint64_t last_up_to(std::uint64_t last, const IsWanted& is_wanted) const {
+    for (auto at = blocks_.upper_bound(last / kSeqsPerBlock); at != blocks_.begin();) {
+      const auto& [number, block] = *--at;
+      std::uint64_t bits = block.present;
+      for (auto value = block.values.rbegin(); value != block.values.rend(); ++value) {
+        const std::uint64_t bit = std::bit_floor(bits);
+        bits &= ~bit;
+        const std::uint64_t seq =
+            number * kSeqsPerBlock + static_cast<std::uint64_t>(std::countr_zero(bit));
+        if (seq <= last && is_wanted(*value)) return seq;
+      }
+    }
+    return 0;
+  }
 
  private:
   struct Block {

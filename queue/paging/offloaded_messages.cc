@@ -64,8 +64,9 @@ void OffloadedMessages::leave(std::uint64_t seq, const Offloaded& message) {
   --page.offloaded;
   Totals& sums = totals_[static_cast<std::size_t>(message.state)];
   sums = {sums.count - 1, sums.body_bytes - message.body_size};
-  if (has_pending_settlement(message) && --settlements_.at(message.detail).messages == 0)
-    settlements_.erase(message.detail);
+  if (has_pending_settlement(message) && --settlements_.at(message.detail).messages == 0) {
+    if (settlements_.extract(message.detail).mapped().settlement->amendment) --amendments_;
+  }
   if (message.state == State::kDead) return dead_.erase(seq);
   Level& level = levels_[page.level];
   if (--level.count == 0) level.last = 0;
@@ -76,6 +77,17 @@ void OffloadedMessages::leave(std::uint64_t seq, const Offloaded& message) {
   --table_.count;
   table_.body_bytes -= message.body_size;
   if (--page.offloaded_ready == 0) page.unread_due.reset();
+}
+
+std::uint64_t OffloadedMessages::find_last(std::size_t level) {
+  if (last_of(level) == 0) return 0;
+  return levels_[level].last = last_before(level, last_of(level) + 1);
+}
+
+std::uint64_t OffloadedMessages::last_before(std::size_t level, std::uint64_t end) const {
+  return by_seq_.last_up_to(end - 1, [&](const Offloaded& message) {
+    return message.state != State::kDead && table_.find(message.page)->level == level;
+  });
 }
 
 OffloadedMessages::Totals OffloadedMessages::unacked() const {
@@ -91,6 +103,7 @@ std::uint64_t OffloadedMessages::add_settlement(PendingSettlement settlement) {
       last && !last->amendment && !settlement.amendment && last->requeue == settlement.requeue &&
       last->returned_at == settlement.returned_at)
     return last_settlement_;
+  if (settlement.amendment) ++amendments_;
   settlements_[++last_settlement_].settlement =
       std::make_shared<PendingSettlement>(std::move(settlement));
   return last_settlement_;

@@ -84,6 +84,10 @@ class OffloadedMessages {
   std::uint64_t last_of(std::size_t level) const {
     return level < levels_.size() ? levels_[level].last : 0;
   }
+  // Lowers last_of() to the seq of such a message, and returns it. 0: there is none.
+  std::uint64_t find_last(std::size_t level);
+  // The highest seq of such a message below `end`, or 0. REQUIRES: end > 0.
+  std::uint64_t last_before(std::size_t level, std::uint64_t end) const;
   // Calls visit(seq, const Offloaded&) for each, in order. It may take that message.
   template <typename Visit>
   void for_each(const Visit& visit) {
@@ -100,6 +104,8 @@ class OffloadedMessages {
 
   // Returns a number for Offloaded::detail. The settlement is kept while a message has that number.
   std::uint64_t add_settlement(PendingSettlement settlement);
+  // Whether a message waits for its page in order to be amended.
+  bool has_pending_amendments() const { return amendments_ > 0; }
   // Null for the number 0.
   std::shared_ptr<const PendingSettlement> settlement(std::uint64_t number) const;
 
@@ -126,6 +132,7 @@ class OffloadedMessages {
   std::array<Totals, static_cast<std::size_t>(State::kDead) + 1> totals_;
   std::map<std::uint64_t, SharedSettlement> settlements_;
   std::uint64_t last_settlement_ = 0;
+  std::uint64_t amendments_ = 0;  // the settlements that have one
 };
 
 }  // namespace leveret::queue

@@ -145,9 +145,14 @@ void PagedMessages::page_out_returned(std::size_t level, const PageSizes& sizes,
   const auto keep = ready_.keep_before_pages(level, sizes.keep_bytes, sizes.page_bytes);
   if (!keep) return;
   // An unacked message that comes back must not find later ones before it, nor a page around it.
-  const MessageSeq last_kept = std::max(*keep, last_unacked(level));
+  page_out_behind(level, std::max(*keep, last_unacked(level)), sizes.page_bytes, bytes, effects);
+}
+
+void PagedMessages::page_out_behind(std::size_t level, MessageSeq last_kept,
+                                    std::uint64_t page_bytes, std::uint64_t* bytes,
+                                    Effects* effects) {
   while (*bytes > 0) {
-    std::vector<Entry> taken = ready_.take_returned(level, sizes.page_bytes, last_kept);
+    std::vector<Entry> taken = ready_.take_returned(level, page_bytes, last_kept);
     if (taken.empty()) return;
     ready_.insert_first_page(level, move_to_page(level, std::move(taken), bytes, effects));
   }

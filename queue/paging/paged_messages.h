@@ -106,6 +106,10 @@ class PagedMessages {
 
   std::uint64_t page_out(std::uint64_t bytes, const PageSizes& sizes,
                          const LastUnacked& last_unacked, Effects* effects);
+  // Writes what stands between `last_kept` and the level's listed pages to pages of its own, up to
+  // about *bytes, which it reduces. REQUIRES: no unacked or offloaded message lies behind that seq.
+  void page_out_behind(std::size_t level, MessageSeq last_kept, std::uint64_t page_bytes,
+                       std::uint64_t* bytes, Effects* effects);
   void page_stored(PageNumber number, const PageLocation& where, Released* released,
                    Effects* effects);
   // Compaction has read a stored page, which is now at `where`. REQUIRES: the page exists.

@@ -15,16 +15,18 @@ std::uint64_t count_transient_in(const Page& page) {
 
 }  // namespace
 
+MessageSeq QueueStorage::last_unlisted(std::size_t level) const {
+  OffloadedMessages* offloaded = parts_.paged.offloaded();
+  std::uint64_t last = offloaded == nullptr ? 0 : offloaded->find_last(level);
+  for (const auto& [seq, unacked] : parts_.unacked) {
+    if (seq > last && parts_.ready.level_of(*unacked.entry.message) == level) last = seq;
+  }
+  return MessageSeq(last);
+}
+
 std::uint64_t QueueStorage::page_out(std::uint64_t bytes, const PageSizes& sizes,
                                      Effects* effects) {
-  const auto last_unacked = [this](std::size_t level) {
-    const OffloadedMessages* offloaded = parts_.paged.offloaded();
-    std::uint64_t last = offloaded == nullptr ? 0 : offloaded->last_of(level);
-    for (const auto& [seq, unacked] : parts_.unacked) {
-      if (seq > last && parts_.ready.level_of(*unacked.entry.message) == level) last = seq;
-    }
-    return MessageSeq(last);
-  };
+  const auto last_unacked = [this](std::size_t level) { return last_unlisted(level); };
   const std::uint64_t taken =
       parts_.selection
           ? parts_.selection->page_out(bytes, sizes, parts_.unacked_in_groups(), effects)
@@ -40,6 +42,37 @@ std::uint64_t QueueStorage::offload(std::uint64_t bytes, const PageSizes& sizes,
   if (taken < bytes && sizes.may_write)
     taken += offloading.write_pages(bytes - taken, sizes, effects);
   return std::min(taken, bytes);
+}
+
+bool QueueStorage::list_returned(std::uint64_t bytes, Effects* effects) {
+  PagedMessages& paged = parts_.paged;
+  for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
+    if (parts_.ready.first_offloaded(level) == kEverything) continue;
+    // A Selection pages out any ready message by itself. Otherwise the list grows from its end.
+    std::uint64_t seq =
+        parts_.selection ? parts_.ready.first_offloaded(level) : last_unlisted(level).value;
+    const auto is_returned = [&] {
+      const Offloaded* message = paged.find_offloaded(seq);
+      return message != nullptr && message->state == Offloaded::State::kReady;
+    };
+    if (!is_returned()) continue;
+    if (!parts_.selection) {
+      paged.page_out_behind(level, MessageSeq(seq), paged.sizes().page_bytes, &bytes, effects);
+      paged.due().prune_deadlines();
+    }
+    // The next step writes these pages together.
+    constexpr std::uint64_t kPagesAtOnce = 8;
+    std::uint64_t left = std::min(bytes, kPagesAtOnce * paged.sizes().page_bytes);
+    while (left > 0 && is_returned()) {
+      Page& page = paged.page_of(*paged.find_offloaded(seq));
+      request_read(page, effects);
+      left -= std::min(left, page.memory_to_read());
+      seq = parts_.selection ? paged.offloaded()->first_ready(level, page.alive.last() + 1)
+                             : paged.offloaded()->last_before(level, page.alive.first());
+    }
+    return true;
+  }
+  return false;
 }
 
 bool QueueStorage::has_stuck_returns() const {

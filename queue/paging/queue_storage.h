@@ -28,6 +28,14 @@ class QueueStorage {
   }
   // As page_out(), for unacked messages and dead letters that wait; see Offloading.
   std::uint64_t offload(std::uint64_t bytes, const PageSizes& sizes, Effects* effects);
+  // One step in turning returned offloaded messages into pages of the ready list, which need no
+  // record for each message. It writes up to about `bytes`, and has the next pages read.
+  // False: there are no such messages, or later ones are unacked.
+  bool list_returned(std::uint64_t bytes, Effects* effects);
+  std::uint64_t returned_count() const {
+    const OffloadedMessages* offloaded = parts_.paged.offloaded();
+    return offloaded == nullptr ? 0 : offloaded->totals(Offloaded::State::kReady).count;
+  }
   // Whether offload() may find ready messages that page_out() cannot take.
   bool has_stuck_returns() const;
   void page_failed(PageNumber number, Effects* effects);
@@ -46,6 +54,10 @@ class QueueStorage {
   bool has_pending_settlements() const {
     return parts_.paged.offloaded() != nullptr &&
            parts_.paged.offloaded()->first_settling() != kEverything;
+  }
+  bool has_pending_amendments() const {
+    return parts_.paged.offloaded() != nullptr &&
+           parts_.paged.offloaded()->has_pending_amendments();
   }
   // What page_out() had to leave in memory when it last found too little; 0 if it found enough.
   std::uint64_t unpageable_bytes() const { return unpageable_bytes_; }
@@ -69,6 +81,9 @@ class QueueStorage {
   void visit_transient(PageReader& reader, const std::function<bool(const Entry&)>& visit);
 
  private:
+  // The highest seq of the level that may come back to the ready list, or is offloaded.
+  MessageSeq last_unlisted(std::size_t level) const;
+
   QueueParts& parts_;
   const HeldDeaths& held_;
   std::uint64_t header_bytes_ = 0;  // moving average over the messages that had to wait

@@ -19,6 +19,9 @@ void LengthLimits::enforce(Effects* effects) {
   if (expendable_ && !trim_expendable(effects)) return;
   if (parts_.settings.overflow != config::Overflow::kDropHead) return;
   while (!parts_.ready.empty() && parts_.exceeds_limits() && !held_.pauses_queue()) {
+    // The oldest message may be one that returns as soon as its page has been read.
+    if (parts_.paged.offloaded() && parts_.paged.offloaded()->first_settling() != kEverything)
+      break;
     // The excess stays ready, so that consumers can take it and free the disk.
     if (held_.waiting() && held_.waiting()->room == Room::kNoDisk) break;
     const std::size_t level =

@@ -35,7 +35,7 @@ class GroupTurns {
     MessagePlace first;         // The oldest message that was never active. Seq 0: there is none.
     PlaceList followers;        // The messages behind `first`. Some may have left the queue.
     // The messages that were active before. A heap, oldest first; some may have left the queue.
-    std::vector<MessagePlace, CountedAllocator<MessagePlace>> returned;
+    std::vector<MessagePlace, CountedAllocator<MessagePlace, EntryCount>> returned;
   };
   using Predicate = std::function<bool(MessagePlace)>;
   // Reports a group that enters a line with an old ticket, which a search may have passed.
@@ -119,7 +119,7 @@ class GroupTurns {
   const OnRejoin on_rejoin_;
   std::uint64_t limit_ = 0;
   CountedMap<std::unique_ptr<Group>> groups_;  // By key.
-  CountedMap<Tracked> tracked_;                // By seq.
+  CountedMap<Tracked, EntryCount> tracked_;    // By seq.
   std::vector<Line> lines_;                    // By level.
   Ring<PageNumber> parked_pages_;
   CountedMap<Ring<GroupKey>> parked_;  // By page. It may list groups that have moved on.

@@ -20,15 +20,15 @@ struct MessagePlace {
   static MessagePlace of(std::uint64_t seq, std::size_t level) { return {seq, level}; }
 };
 
-template <typename Value>
+template <typename Value, typename Count = MemoryCount>
 using CountedMap =
     boost::unordered_flat_map<std::uint64_t, Value, std::hash<std::uint64_t>, std::equal_to<>,
-                              CountedAllocator<std::pair<const std::uint64_t, Value>>>;
+                              CountedAllocator<std::pair<const std::uint64_t, Value>, Count>>;
 
 // To be called after an insertion or an erasure. A flat map that is nearly full rehashes every few
 // erasures, and one that has been large never gives its memory back by itself.
-template <typename Value>
-void adjust_capacity(CountedMap<Value>& map) {
+template <typename Value, typename Count>
+void adjust_capacity(CountedMap<Value, Count>& map) {
   constexpr std::size_t kSlackMax = 4096;
   const std::size_t wanted = map.size() + 2 + std::min(map.size(), kSlackMax);
   if (wanted > map.bucket_count()) {

@@ -159,6 +159,21 @@ def largest_holder(container):
     assert "memory alarm" not in container.broker.output()
 
 
+def holders_that_leave(container):
+    """What they have returned takes no memory, so that each next one gets as many."""
+    count = container.limit // 400
+    for queue in "abcde":
+        container.declare(queue)
+        container.publish(Publish("", queue).frames(bytes(16)), count)
+        holder, got = container.client(), 0
+        holder.call("basic.consume", queue=queue)
+        while got < count:
+            got += len(expect(holder))
+        holder.drop()
+    container.drain("a", count)
+    assert "memory alarm" not in container.broker.output()
+
+
 def two_hoarders(container):
     """They get every other message. One dies, and then the broker does."""
     container.declare("jobs")
@@ -303,16 +318,20 @@ CASES = {
     "queues-1k": (many_queues, 1000), "queues-300k": (many_queues, 300000),
     "hoarder-16": (hoarder, 16), "hoarder-1m": (hoarder, MEBI), "getter": (getter,),
     "largest-holder": (largest_holder,), "two-hoarders": (two_hoarders,), "kept-letters": (kept_dead_letters,),
+    "holders-leave": (holders_that_leave,),
     "worker": (worker,), "dead-letters": (dead_letters,), "transaction": (transaction,),
     "expiry-100k": (expiry_wave, 100000, 100), "expiry-16": (expiry_wave, 16, 5000),
     "readers-shared": (late_readers, "classic", True), "readers": (late_readers, "classic", False),
     "readers-streams": (late_readers, "stream", True), "publishers": (large_publishers,),
     "stalled-client": (stalled_client,), "history": (recent_history,),
 }
+# These cases allow no alarm. In a smaller container, the program itself takes a third of the watermark.
+LEAST_MEBIBYTES = {"largest-holder": 256, "holders-leave": 256}
 
 
 def run(name, mebibytes, loops):
     """True if the case has passed."""
+    mebibytes = max(mebibytes, LEAST_MEBIBYTES.get(name, 0))
     with tempfile.TemporaryDirectory(prefix="leveret-container.") as folder, memory_group(mebibytes * MEBI) as prefix:
         broker = Broker(folder, Path(folder) / "data", loops, prefix)
         container, begin = Container(broker, mebibytes * MEBI), time.monotonic()

@@ -81,6 +81,7 @@ void Workload::work(std::size_t loop) {
   Clients* clients = any_clients(loop);
   if (clients == nullptr) return publish(loop);
   if (plan_.offloads && chance(30)) clients->host().offload(1 + below(20000), plan_.page_sizes);
+  if (plan_.offloads && chance(15)) clients->host().list_returned(1 + below(20000));
   switch (below(42)) {
     default:
       return publish(loop);

@@ -232,7 +232,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void await_auto_deletes(const std::function<void()>& then);
   // The client's own loop writes an ack, but the queue's loop writes a rejection, and later. A
   // protocol calls fence_rejections() before a request that gets an answer. That answer then means
-  // that the rejections survive SIGKILL.
+  // that the rejections survive SIGKILL. The same applies to amendments.
   void note_pending_rejection(std::uint16_t queue_loop) { rejected_at_.insert(queue_loop); }
   bool has_pending_rejections() const { return !rejected_at_.empty(); }
   void fence_rejections(const std::function<void()>& then);

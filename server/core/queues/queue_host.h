@@ -201,6 +201,8 @@ class QueueHost final : public queue::store::StoredQueue {
   std::uint64_t page_out(std::uint64_t bytes, queue::PageSizes sizes);
   // The same for unacked messages and dead letters.
   std::uint64_t offload(std::uint64_t bytes, queue::PageSizes sizes);
+  // See QueueStorage::list_returned().
+  bool list_returned(std::uint64_t bytes);
   // For a clean shutdown, after the last delivery. Messages that were never delivered will not be
   // flagged as redelivered after the restart. A stream also saves its consumers' offsets.
   void unmark_rest();

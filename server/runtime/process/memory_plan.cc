@@ -20,6 +20,9 @@ constexpr std::uint64_t kOutputPart = 4;
 // grows.
 constexpr std::uint64_t kMessagePart = 4;
 
+// What the program and its loops take without messages.
+constexpr std::uint64_t kProcessBytes = 32 * kMebibyte;
+
 // For a watermark that is there to block everybody.
 constexpr std::uint64_t kPagingLeast = kMebibyte;
 constexpr std::uint64_t kDeliveryLeast = 16 * kMebibyte;
@@ -52,6 +55,8 @@ MemoryPlan plan_memory(const config::Limits& limits, std::uint64_t available) {
   plan.delivery_budget =
       std::max({plan.paging_budget * 3 / 2, plan.watermark / kPagingPartMost, kDeliveryLeast});
   plan.step = std::max(plan.watermark / kReadPart, kOutputLeast);
+  plan.entries =
+      std::max((plan.watermark - std::min(plan.watermark, kProcessBytes)) / 8 * 5, plan.step);
   plan.moves = std::min(plan.step / 2, plan.moves);
   plan.urgent_moves = std::min(plan.step, plan.urgent_moves);
   const queue::PageSizes most;

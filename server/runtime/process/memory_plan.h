@@ -24,6 +24,8 @@ struct MemoryPlan {
   // steps above it.
   std::uint64_t delivery_budget = std::uint64_t{1} << 60;
   std::uint64_t step = 0;
+  // The entries of unacked messages.
+  std::uint64_t entries = std::uint64_t{1} << 60;
   // Dead letters, due delayed messages and kept discards that are not durable yet. The second
   // limit is for those that a client has caused.
   std::uint64_t moves = 16U << 20;

@@ -154,6 +154,26 @@ TEST(Offloading, ARetryWaitsItsDelayFromTheReturn) {
   EXPECT_EQ(it.seqs_of(Kind::kDeliver), all);
 }
 
+TEST(Offloading, ReturnedMessagesGiveUpTheirRecords) {
+  Holder it({}, 100);
+  it.queue.remove_consumer(it.consumer, it.now, &it.effects);
+  it.settle(SettleKind::kRequeueFailed, from_to(2, 99));
+  EXPECT_FALSE(it.queue.storage().list_returned(UINT64_MAX, &it.effects));
+  it.settle(SettleKind::kRequeueFailed, {100});
+  for (int i = 0; i < 100 && it.queue.storage().list_returned(2000, &it.effects); ++i) {
+    it.serve();
+    it.disk.finish_writes(false, &it.effects);
+  }
+  EXPECT_EQ(it.queue.storage().returned_count(), 0U);
+  EXPECT_GE(it.queue.counts().paged, 50U);
+  it.settle(SettleKind::kRequeueFailed, {1});
+  it.queue.add_consumer({}, it.now);
+  it.pump();
+  EXPECT_EQ(it.seqs_of(Kind::kDeliver), from_to(1, 100));
+  for (const Effect& effect : it.seen)
+    EXPECT_TRUE(effect.kind != Kind::kDeliver || effect.redelivered);
+}
+
 TEST(Offloading, DeduplicationThatIsTurnedOnKnowsTheirValues) {
   Holder it;
   config::QueueSettings settings;

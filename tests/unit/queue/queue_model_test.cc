@@ -243,7 +243,7 @@ class Pair {
         disk_.finish_writes(command.a % 8 == 0, &effects_);
         break;
     }
-    compare(command.what == Do::kPurge);
+    compare(command.what == Do::kPurge || catch_up_on_expiry(command));
   }
 
   void delete_queue() {
@@ -276,6 +276,8 @@ class Pair {
 
   void offload(const Command& command) {
     const PageSizes sizes{.page_bytes = 700, .keep_bytes = std::uint64_t{command.b % 2} * 500};
+    if (command.b % 3 == 0)
+      queue_.storage().list_returned(std::uint64_t{command.a} * 20, &effects_);
     queue_.storage().offload(std::uint64_t{command.a} * 20, sizes, &effects_);
     if (command.c % 4 == 0) return;
     serve_disk();
@@ -432,11 +434,24 @@ class Pair {
     if (deadline && *deadline <= now_) {
       queue_.on_timer(now_, &effects_);
       serve_disk();
+      // An unused queue expires only when its due dead letters have been read.
+      if (paging_.offloads) queue_.on_timer(now_, &effects_);
+      serve_disk();
       const auto next = queue_.next_deadline();
       RC_ASSERT(!next || *next > now_);
     }
     // The model looks at every tick: a deadline that the queue forgets shows as a difference.
     model_.on_timer(now_);
+  }
+
+  // A returned message that is overdue expires with the next timer, or with the next read of a
+  // page. True: this command may have returned one.
+  bool catch_up_on_expiry(const Command& command) {
+    if (!paging_.offloads || (command.what != Do::kRequeue && command.what != Do::kUndeliver))
+      return false;
+    serve_disk();
+    wait(0);
+    return true;
   }
 
   void compare(bool any_order) {

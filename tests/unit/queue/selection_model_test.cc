@@ -28,11 +28,19 @@ constexpr MonotonicMs kRetryMin = 10;
 constexpr MonotonicMs kRetryMax = 25;
 constexpr std::uint64_t kTinyPageBytes = 8;
 
+struct DiskReader final : PageReader {
+  std::optional<std::vector<LoadedMessage>> read_now(const PageLocation& where) override {
+    return disk->read(where.segment);
+  }
+  const PageDisk* disk = nullptr;
+};
+
 class SelectionRun {
  public:
   // Each bit of `features` turns one on.
   explicit SelectionRun(unsigned features)
       : options_(options_for(features)), queue_(options_, now_), disk_(queue_) {
+    page_reader_.disk = &disk_;
     // These consumers get nothing, but with so many rules the others share a scan.
     for (int i = 0; i < 4 && (features & 128) != 0; ++i) {
       const auto rule = selector_of("routing_key = '" + std::to_string(i) + "'");
@@ -56,6 +64,7 @@ class SelectionRun {
     } else if (what < 75) {
       queue_.storage().page_out(a * 100, {600 + b % 3 * 600, b % 2 * 100}, &effects_);
       if (a % 2 == 0) queue_.storage().offload(a * 100, {600, 0}, &effects_);
+      if (a % 3 == 0) queue_.storage().list_returned(a * 100, &effects_);
     } else if (what < 80) {
       disk_.finish_writes(a % 8 == 0, &effects_);
     } else if (what < 85) {
@@ -127,6 +136,7 @@ class SelectionRun {
     options.durable = true;
     options.journal_file = &journal_file_;
     options.field_reader = &reader_;
+    options.page_reader = &page_reader_;
     options.settings.dead_letter_exchange = "dead";
     if ((features & 1) != 0) options.settings.group_by = "exchange";
     if ((features & 2) != 0) options.settings.max_priority = 2;
@@ -315,7 +325,10 @@ class SelectionRun {
     const ConsumerId id = std::next(consumers_.begin(), which % std::ssize(consumers_))->first;
     queue_.remove_consumer(id, now_, &effects_);
     consumers_.erase(id);
-    for (const std::uint64_t seq : unacked(id)) requeue(seq, ReturnKind::kFailed);
+    for (const std::uint64_t seq : unacked(id)) {
+      requeue(seq, ReturnKind::kFailed);
+      finish_settlements();
+    }
     follow();
   }
 
@@ -534,6 +547,7 @@ class SelectionRun {
   // Deliveries taken back since the length limit was applied. The queue may exceed it by as many.
   std::int64_t undelivered_ = 0;
   NameReader reader_;
+  DiskReader page_reader_;
   QueueOptions options_;
   MessageQueue queue_;
   PageDisk disk_;

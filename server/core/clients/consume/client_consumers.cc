@@ -338,7 +338,11 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
 void ClientConsumers::settle_amended(Kind kind, const Entries& entries,
                                      const queue::Amendment& amendment) const {
   std::map<QueueId, std::vector<MessageSeq>> by_queue;
-  for (const Entry& entry : entries) by_queue[entry.queue].push_back(entry.seq);
+  for (const Entry& entry : entries) {
+    by_queue[entry.queue].push_back(entry.seq);
+    // Its queue may have to read the message first.
+    if (entry.store_key != 0) connection_.note_pending_rejection(entry.queue.loop);
+  }
   for (auto& [queue, of_queue] : by_queue) {
     tell_queue(connection_.loop(), queue,
                [kind, seqs = std::move(of_queue), amendment](QueueHost& host) {

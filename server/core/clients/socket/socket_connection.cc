@@ -468,6 +468,11 @@ bool SocketConnection::replies_exceed_budget() const {
 
 void SocketConnection::account_output() {
   output_.account(connections_of(*loop_).settings()->memory.unread_output);
+  // Queues on other loops do not see the output, and would keep reading pages for it.
+  const bool is_congested = !output_.empty() && (output_.is_full() || output_.passes_limit());
+  if (std::exchange(is_congested_, is_congested) == is_congested) return;
+  std::atomic<std::uint32_t>& congestion = *client().congestion();
+  is_congested ? ++congestion : --congestion;
 }
 
 // Timeouts.

@@ -253,6 +253,7 @@ class SocketConnection : public Connection {
   bool published_since_report_ = false;  // then it is among ConnectionCounters::publishers
   bool fills_backlog_ = false;           // its last input has met Lag::kUnconsumed
   bool adds_replies_ = false;            // its last input has led to note_adds_replies()
+  bool is_congested_ = false;            // it counts in ClientContext::congestion()
   std::size_t fanned_out_ = 0;           // queue entries since input last paused for them
   std::unique_ptr<LargeInput> large_input_;
   std::uint64_t input_reviewed_at_ = 0;  // in bytes received

@@ -205,11 +205,13 @@ void QueueDispatcher::review_holders() {
     has_waiting_holders_ = true;
     // The others wait for their own sockets, whose progress leads here again.
     if (link->unsent_bytes == 0) least = std::min(least, held);
-    if (std::exchange(warned_of_holder_, true)) continue;
+    // Many queues with a little unsent output each wait only for a moment.
+    if ((held == unsent_bytes_ && held >> 20 == 0) || std::exchange(warned_of_holder_, true))
+      continue;
     const QueueIdentity& queue = host_.identity();
     log_of(LogArea::kQueue)
-        .warn("memory is full, and queue '{}' in vhost '{}' holds {} MiB of it: {}", queue.name,
-              queue.vhost, held >> 20,
+        .warn("memory is full, and queue '{}' in vhost '{}' holds {} KiB of it: {}", queue.name,
+              queue.vhost, held >> 10,
               held == unsent_bytes_
                   ? "its consumers get no more until they read their messages"
                   : fmt::format("consumer '{}' gets no more until it acknowledges some of its {} "

@@ -13,9 +13,10 @@ namespace leveret::server {
 namespace {
 
 bool holds_settlements(QueueHost* host) {
-  const queue::HeldDeaths::Waiting* held =
-      host == nullptr ? nullptr : host->core().held_deaths().waiting();
-  return held != nullptr && held->room == queue::Room::kSoon && held->settled > 0;
+  if (host == nullptr) return false;
+  const queue::HeldDeaths::Waiting* held = host->core().held_deaths().waiting();
+  return (held != nullptr && held->room == queue::Room::kSoon && held->settled > 0) ||
+         host->core().storage().has_pending_amendments();
 }
 
 }  // namespace
@@ -106,14 +107,19 @@ bool LoopBudget::may_store_dead_letters_in_page() {
       queue::store::kDeadPageFormat);
 }
 
+void LoopBudget::note_settlements(QueueHost& host) {
+  loop_.assert_home();
+  if (holds_settlements(&host) && !fences_.contains(host.id()))
+    fences_[host.id()] = queues_of(loop_).dead_letters().begin_hold();
+}
+
 void LoopBudget::note_held(QueueHost& host) {
   loop_.assert_home();
   constexpr std::uint64_t kCrowdedBytes = std::uint64_t{128} * 1024;
   const queue::HeldDeaths::Waiting& held = *host.core().held_deaths().waiting();
   if (held.room == queue::Room::kNoDisk) without_disk_.insert(host.id());
   if (held.room != queue::Room::kSoon) return;
-  if (held.settled > 0 && !fences_.contains(host.id()))
-    fences_[host.id()] = queues_of(loop_).dead_letters().begin_hold();
+  note_settlements(host);
   // The read resumes such a queue.
   if (held.awaits_page) return;
   if (listed_.insert(host.id()).second) waiting_.push_back(host.id());

@@ -39,6 +39,8 @@ class LoopBudget final : public queue::Budget {
 
   // The queue has MessageQueue::held_deaths(). May be called in the middle of its command.
   void note_held(QueueHost& host);
+  // Fences wait while the queue has rejections or amendments that it could not store at once.
+  void note_settlements(QueueHost& host);
   // A letter of `source` has joined a backlog. On a nearly full disk, the next ones wait until
   // consumers have taken that. They cannot wait for disk space, which only those consumers free.
   void note_target_backlog(const QueueId& source, const QueueId& target);

@@ -37,6 +37,7 @@ void MemoryMeter::set_plan(const MemoryPlan& plan) {
   paging_budget_ = plan.paging_budget;
   base_ = plan.delivery_budget;
   step_ = plan.step;
+  entries_max_ = plan.entries;
   measure();
 }
 
@@ -47,7 +48,8 @@ void MemoryMeter::measure() {
   // The buffers shrink by themselves when they take more.
   output_ = std::min(reading.output, 2 * step_);
   // A large read may fill the memory before the next reading, so this leaves a step to spare.
-  const bool is_tight = used() + step_ > ceiling(MemoryUse::kHolding) / 4 * 3;
+  const bool is_tight =
+      used() + step_ > ceiling(MemoryUse::kHolding) / 4 * 3 || entries_ > entries_max_ / 2;
   if (is_tight != this->is_tight()) is_tight_ = is_tight;
   if (has_waiters()) wake_waiters();
 }
@@ -77,8 +79,13 @@ MemoryMeter::Grant MemoryMeter::grant(MemoryUse use, std::uint64_t bytes) const 
   const auto shared_if = [](bool fits) { return fits ? Grant::kShared : Grant::kNo; };
   if (use == kReadAhead) return shared_if(message_bytes() + bytes <= paging_budget() / 8 * 9);
   const std::uint64_t in_use = used();
-  if (use == kHolding)
-    return shared_if(bytes <= kHoldingAlways || in_use + bytes / kHoldingFactor <= ceiling(use));
+  if (use == kHolding) {
+    const std::uint64_t margin = bytes / kHoldingFactor;
+    return shared_if(bytes <= kHoldingAlways ||
+                     (in_use + margin <= ceiling(use) && entries_ + margin <= entries_max_));
+  }
+  // Each of a client's many consumers could otherwise add a page to its output.
+  if (use == kCongestedRead && output_ >= 2 * step_) return Grant::kNo;
   if (in_use + bytes <= ceiling(kCongestedRead)) return Grant::kShared;
   // Above that, pages are read one at a time, because each may show that its client does not read.
   if (use == kCongestedRead || is_reading_alone_) return Grant::kNo;

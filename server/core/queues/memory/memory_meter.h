@@ -52,6 +52,8 @@ class MemoryMeter : public std::enable_shared_from_this<MemoryMeter> {
   std::uint64_t message_bytes() const;
   // Beyond this, queues move messages to the disk.
   std::uint64_t paging_budget() const;
+  // Returned messages then give up their entries, which takes a read and a write.
+  bool has_many_entries() const { return entries_ > entries_max_ / 8; }
   // False: has_room() is true for every holder.
   bool is_tight() const { return is_tight_.load(std::memory_order_relaxed); }
   bool has_room(MemoryUse use, std::uint64_t bytes) const {
@@ -82,6 +84,7 @@ class MemoryMeter : public std::enable_shared_from_this<MemoryMeter> {
   std::atomic<std::uint64_t> paging_budget_{MemoryPlan().paging_budget};
   std::atomic<std::uint64_t> base_{MemoryPlan().delivery_budget};
   std::atomic<std::uint64_t> step_{0};
+  std::atomic<std::uint64_t> entries_max_{MemoryPlan().entries};
   std::atomic<bool> memory_low_{false};
   std::atomic<std::uint64_t> messages_{0};
   std::atomic<std::uint64_t> entries_{0};

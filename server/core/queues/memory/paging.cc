@@ -139,9 +139,30 @@ void Paging::page_out() {
     poll_.run_by(loop_.now() + (holds_publishers_ ? kPageOutInterval : kInVainMost));
   if (is_far_over_) wake_other_loops();
   if (store_of(loop_).pages_being_written() > 0) return;
+  if (meter_->has_many_entries()) list_returned();
   if (held <= allowed / 2) smaller_pages_ = 0;
   if (held <= allowed || loop_.now() < look_again_at_) return;
   page_out_largest(std::min(held - allowed + allowed / kBudgetPart, kPageOutMost));
+}
+
+void Paging::list_returned() {
+  if (loop_.now() >= list_again_at_) {
+    const MonotonicMs begin = loop_.clock().now_ms();
+    std::vector<std::pair<std::uint64_t, QueueHost*>> largest;
+    queues_of(loop_).for_each([&largest](QueueHost& host) {
+      if (const std::uint64_t count = host.core().storage().returned_count(); count > 0)
+        largest.emplace_back(count, &host);
+    });
+    std::ranges::stable_sort(largest, std::greater<>{}, [](const auto& it) { return it.first; });
+    const std::uint64_t room = std::min(disk_budget_of(loop_).room_for_pages(), kPageOutMost);
+    const bool has_work = room > 0 && std::ranges::any_of(largest, [room](const auto& it) {
+                            return it.second->list_returned(room);
+                          });
+    const MonotonicMs end = loop_.clock().now_ms();
+    list_again_at_ = end + (has_work ? kPageOutInterval + kLookFactor * (end - begin)
+                                     : std::max(kInVainMost, kInVainFactor * (end - begin)));
+  }
+  poll_.run_by(list_again_at_);
 }
 
 void Paging::page_out_largest(std::uint64_t wanted) {

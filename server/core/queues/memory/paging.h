@@ -82,6 +82,8 @@ class Paging {
   // `backlogs`: how many queues of this loop have one.
   std::uint64_t page_bytes_for(QueueHost& host, std::uint64_t least, std::uint64_t backlogs) const;
   void page_out_unconsumed();
+  // Frees the entries of returned messages, a few pages at a time.
+  void list_returned();
   void hold_publishers(bool hold);
   // Has the state saved, so that the disk space of what was consumed comes back.
   void free_space();
@@ -101,10 +103,11 @@ class Paging {
   bool is_far_over_ = false;
   bool is_store_behind_ = false;
   bool is_over_ = false;
-  std::set<QueueId> holders_;      // from wait_as_holder()
-  int smaller_pages_ = 0;          // times that their sizes were halved for want of large queues
-  bool free_timer_runs_ = false;   // free_space() waits for it
-  MonotonicMs paged_at_ = 0;       // when page_out() looked last
+  std::set<QueueId> holders_;     // from wait_as_holder()
+  int smaller_pages_ = 0;         // times that their sizes were halved for want of large queues
+  bool free_timer_runs_ = false;  // free_space() waits for it
+  MonotonicMs paged_at_ = 0;      // when page_out() looked last
+  MonotonicMs list_again_at_ = 0;
   MonotonicMs look_again_at_ = 0;  // not before that at each queue
 };
 

@@ -43,6 +43,13 @@ TEST(MemoryMeter, UsesStopInTheirOrder) {
   EXPECT_EQ(allowed(92), (std::vector{false, false, false, true}));
 }
 
+TEST(MemoryMeter, UnreadOutputStopsOnlyTheReadsOfCongestedClients) {
+  Rig rig;
+  rig.set({.output = 32 * kMebibyte});
+  EXPECT_FALSE(rig.meter->has_room(kCongestedRead, kMebibyte));
+  EXPECT_TRUE(rig.meter->has_room(kAwaitedRead, kMebibyte));
+}
+
 TEST(MemoryMeter, PagesAreReadOneAtATimeWhenItIsNearlyFull) {
   Rig rig;
   rig.set({.messages = 78 * kMebibyte});
@@ -111,7 +118,7 @@ RC_GTEST_PROP(MemoryMeterProperty, HoldersStayBelowTheCeilingAndTheLargestWaitFi
     for (const std::uint64_t other : held)
       RC_ASSERT(other < own || !rig.meter->has_room(kHolding, other));
   }
-  RC_ASSERT(rig.reading.entries <= 80 * kMebibyte + 2 * kStepBytes * held.size());
+  RC_ASSERT(rig.reading.entries <= 60 * kMebibyte + 2 * kStepBytes * held.size());
   RC_ASSERT(rig.meter->has_room(kHolding, kStepBytes));
   RC_ASSERT(rig.meter->has_room(kAwaitedRead, kMebibyte));
 }
