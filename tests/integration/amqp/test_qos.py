@@ -98,6 +98,15 @@ def test_a_global_limit_can_be_raised(reader, queue):
     arrives(reader, 2)
 
 
+def test_the_answer_precedes_what_a_higher_global_limit_allows(reader, queue):
+    reader.call("basic.qos", prefetch_count=1, **{"global": True})
+    reader.consume(queue)
+    for limit in range(2, 20):
+        assert reader.next().name == "basic.deliver"
+        reader.send("basic.qos", prefetch_count=limit, **{"global": True})
+        assert reader.next().name == "basic.qos-ok"
+
+
 def test_a_lowered_global_limit_waits_for_acks(reader, queue):
     reader.call("basic.qos", prefetch_count=4, **{"global": True})
     reader.consume(queue)

@@ -28,6 +28,8 @@ void on_qos(Channel& channel, std::string_view args) {
     return channel.fail(make_error(ReplyCode::kNotImplemented,
                                    "prefetch_size!=0 (" + std::to_string(qos.prefetch_size) + ")"));
   }
+  // As in RabbitMQ, the answer precedes the deliveries that a higher limit allows.
+  channel.reply(protocol::BasicQosOk{});
   if (qos.global) {
     channel.set_global_prefetch(qos.prefetch_count);
   } else {
@@ -35,7 +37,6 @@ void on_qos(Channel& channel, std::string_view args) {
     // As in RabbitMQ, it takes the place of one for the whole channel.
     channel.set_global_prefetch(0);
   }
-  channel.reply(protocol::BasicQosOk{});
 }
 
 void reply_got(Channel& channel, const QueueId& queue, bool no_ack, const GetResult& result) {
