@@ -78,7 +78,8 @@ def measure(size, count):
             holder = take_all(broker, count)
             print(f"{count} messages of {size} B are unacked after {time.monotonic() - begin:.1f} s")
             time.sleep(5)
-            print(f"  memory: {(mebibytes(broker, 'VmRSS') - idle) * MEBI / count:.0f} B for each, {idle:.0f} MiB before")
+            each = (mebibytes(broker, "VmRSS") - idle) * MEBI / count
+            print(f"  memory: {each:.0f} B for each, {idle:.0f} MiB before")
             print(f"  p99 of the worker: {worker_p99_ms(broker):.3f} ms, {usual_ms:.3f} ms before")
             holder.drop()
             counter = BulkConnection(broker.address, PATIENCE_S)

@@ -23,7 +23,8 @@ QUEUE_KINDS = [
     {"x-delayed-retry-type": "all", "x-delayed-retry-min": 1500},
     QUORUM | {"x-dead-letter-strategy": "at-least-once", "x-overflow": "reject-publish"},
 ]
-STEPS = ["publish", "abandon", "requeue", "reject", "expire", "shorten", "stall", "hoard", "fill_disk", "restart", "kill"]
+STEPS = ["publish", "abandon", "requeue", "reject", "expire", "shorten", "stall", "hoard", "fill_disk",
+         "restart", "kill"]
 BYSTANDERS = [f"bystander{number}" for number in range(4)]
 NOISE = random.Random(0).randbytes(MEBI)
 
