@@ -14,8 +14,7 @@ constexpr QueueId kQueue{1, 1, 0};
 class AckTimeoutsTest : public testing::Test {
  protected:
   std::uint64_t deliver(ConsumerKey consumer, QueueId queue = kQueue) {
-    unacked_.add(
-        {++tag_, queue, MessageSeq(tag_), consumer, 0, false, static_cast<std::uint32_t>(now_)});
+    unacked_.add({++tag_, queue, MessageSeq(tag_), consumer, 0, static_cast<std::uint32_t>(now_)});
     return tag_;
   }
   void ack(std::uint64_t tag) {
@@ -124,8 +123,8 @@ RC_GTEST_PROP(AckTimeouts, FindsNothingEarlyAndNothingLate, ()) {
     for (const int action : actions) {
       if (action < 3) {
         const auto consumer = static_cast<ConsumerKey>(action + 1);
-        unacked.add({++last, kQueue, MessageSeq(last), consumer, 0, false,
-                     static_cast<std::uint32_t>(now)});
+        unacked.add(
+            {++last, kQueue, MessageSeq(last), consumer, 0, static_cast<std::uint32_t>(now)});
         alive[last] = {consumer, now};
       } else if (!alive.empty()) {
         auto at = alive.begin();
