@@ -21,10 +21,12 @@ struct CountedAllocator {
 
   T* allocate(std::size_t n) {
     T* room = std::allocator<T>().allocate(n);
+    // NOLINTNEXTLINE(bugprone-sizeof-expression): a deque also allocates pointers.
     Count::add(static_cast<std::int64_t>(n * sizeof(T)));
     return room;
   }
   void deallocate(T* room, std::size_t n) noexcept {
+    // NOLINTNEXTLINE(bugprone-sizeof-expression)
     Count::add(-static_cast<std::int64_t>(n * sizeof(T)));
     std::allocator<T>().deallocate(room, n);
   }
