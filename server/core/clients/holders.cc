@@ -121,7 +121,7 @@ std::vector<Holder> largest_holders(const std::vector<Holder>& of_loops, Resourc
   }
   std::uint64_t least_bytes = 0;
   if (resource == Resource::kMemory) {
-    // Whoever holds less has not caused the alarm.
+    // A smaller holder has not caused the alarm.
     least_bytes = resident_memory() / 100;
     for (const auto& account : accounts.all()) {
       for (const HeldKind& row : kHeldKinds) {

@@ -53,7 +53,7 @@ class VhostGate {
 
   Connection& connection_;
   const std::shared_ptr<VhostQuota> quota_;
-  // Whoever has waited may publish one message in a later round, so that nobody starves.
+  // A connection that has waited may publish one message in a later round, so that none starves.
   std::optional<std::uint64_t> waits_since_round_;
   std::uint64_t last_body_bytes_ = 0;
   std::uint64_t rejections_ = 0;
