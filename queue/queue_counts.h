@@ -62,6 +62,7 @@ struct SelectionCounts {
   // How often a rule could not read a message, and the last cause.
   std::uint64_t unread = 0;
   config::rule::ReadProblem read_problem = {};
+  std::uint64_t memory = 0;  // The bytes for retry waits and groups, which paging cannot free.
 };
 
 // The group in which the most messages are known to wait.

@@ -44,6 +44,10 @@ class MessageGroups {
   std::uint64_t size() const { return groups_.size(); }
   // May include followers that have left.
   std::uint64_t followers() const { return followers_; }
+  // An estimate of the memory for groups and followers.
+  std::uint64_t bytes() const {
+    return bytes_of(groups_) + bytes_of(heads_) + followers_ * sizeof(MessagePlace);
+  }
 
   struct Backlog {
     MessagePlace head;

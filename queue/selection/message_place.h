@@ -25,6 +25,11 @@ using CountedMap =
     boost::unordered_flat_map<std::uint64_t, Value, std::hash<std::uint64_t>, std::equal_to<>,
                               CountedAllocator<std::pair<const std::uint64_t, Value>, Count>>;
 
+template <typename Value, typename Count>
+std::uint64_t bytes_of(const CountedMap<Value, Count>& map) {
+  return map.bucket_count() * sizeof(std::pair<std::uint64_t, Value>);
+}
+
 // To be called after an insertion or an erasure. A flat map that is nearly full rehashes every few
 // erasures, and one that has been large never gives its memory back by itself.
 template <typename Value, typename Count>

@@ -49,6 +49,8 @@ class RetryWaits {
     return contains(seq) ? std::optional(due_.at(seq)) : std::nullopt;
   }
   std::uint64_t size() const { return due_.size(); }
+  // The memory of the waits themselves.
+  std::uint64_t bytes() const { return bytes_of(due_) + heap_.capacity() * sizeof(Wait); }
   // No wait ends before this time. kNever: no message waits.
   MonotonicMs next_due() const { return heap_.empty() ? kNever : heap_.front().due; }
   // Removes one message whose wait has ended by `now`, and returns it.

@@ -33,7 +33,9 @@ SelectionCounts Selection::counts() const {
   counts.unread = inspector_.unread();
   counts.read_problem = inspector_.read_problem();
   counts.is_paced = pace_.is_waiting();
+  counts.memory = waits_.bytes() + groups_.bytes();
   if (fair_) {
+    counts.memory += fair_->turns().bytes();
     counts.groups = fair_->turns().size();
     counts.has_free_group = fair_->turns().offering() > 0 || grouped_up_to_ < parts_.last_seq;
   }

@@ -52,7 +52,8 @@ void add_queue_holder(HolderSums& sums, QueueHost& host, Resource resource) {
   const queue::QueueCounts& depth = state.depth;
   if (state.messages() + depth.dead == 0) return;
   const bool is_memory = resource == Resource::kMemory;
-  const bool is_unacked = is_memory && depth.unacked + depth.paged > depth.ready;
+  const std::uint64_t delayed = state.selection ? state.selection->delayed : 0;
+  const bool is_unacked = is_memory && depth.unacked + depth.paged > depth.ready + delayed;
   sums.add(host.identity().vhost, is_unacked ? Holder::Kind::kUnacked : Holder::Kind::kMessages,
            {host.identity().name, is_memory ? state.memory : state.bytes()});
 }

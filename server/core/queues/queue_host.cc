@@ -101,6 +101,7 @@ QueueState QueueHost::report(bool with_details) {
                  core_.storage().unsettled_bytes_in_memory() +
                  core_.storage().offloaded_count() * queue::kUnackedEntryBytes;
   state.selection = core_.selection_counts();
+  if (state.selection) state.memory += state.selection->memory;
   // Totals need the segments of a stream, and the report of a queue with groups logs warnings.
   if (!with_details && !stream_ && !state.selection) return state;
   state.balance = core_.departures().balance();

@@ -6,7 +6,7 @@ from all_protocols import configuration, start_node  # noqa: F401
 from amqp_codec import FRAME_METHOD, frame, method_payload
 from amqp_wire import ClosedByBroker
 from limit_tools import keep, publish_many, resident_mib
-from management import EVERYTHING, Api
+from management import EVERYTHING, Api, eventually
 
 # ruff: noqa: F811
 
@@ -158,6 +158,26 @@ def test_a_memory_alarm_names_the_holder_to_those_who_may_see_it(node):
     assert "vhost 'a' holds 21 MB in open transactions (connection '127.0.0.1:" in text and "consumed" not in text
     hidden = finding(Api(node.daemon, "b"), "memory")["text"]
     assert "another vhost holds 21 MB in open transactions." in hidden
+
+
+@pytest.mark.memory
+def test_a_memory_alarm_names_a_queue_whose_messages_wait_for_a_retry(start_node):
+    node, count = start_node(limits={"paging_budget": "1MiB"}, **TEAMS), 50_000
+    channel = node.amqp(vhost="a")
+    channel.call("queue.declare", queue="retries", durable=True,
+                 arguments={"x-delayed-retry-type": "all", "x-delayed-retry-min": 3_600_000})
+    publish_many(channel, "", "retries", b"job", count)
+    channel.consume("retries")
+    channel.deliveries(count)
+    channel.connection.close()
+
+    def are_on_disk():
+        queue = node.api("GET", "queues/a/retries")
+        return queue["messages_ready"] == count and queue["messages_ram"] < 500
+
+    eventually(are_on_disk)
+    set_limits(node, "memory alarm", memory_watermark="1MiB", paging_budget="1MiB")
+    assert "in messages (queue 'retries'" in finding(node.api, "memory")["text"]
 
 
 def test_a_disk_alarm_names_the_largest_queues(start_node):
