@@ -284,7 +284,10 @@ stage_conservation() {
   [ "$mode" != long ] || tests/conservation/run.py --jobs 2 --first "$SRANDOM" --seeds $((5 * seeds))
 }
 
-stage_pressure() { use_daemon full && tests/conservation/run.py --pressure --jobs 1 --first "$(seed)" --seeds "$(by_length 8 300)"; }
+stage_pressure() {
+  use_daemon full && tests/conservation/run.py --pressure --jobs 1 --first "$(seed)" --seeds "$(by_length 8 300)" &&
+    tests/conservation/run.py --large-letters --jobs 1 --first "$(by_length 7 "$SRANDOM")" --seeds "$(by_length 3 100)"
+}
 
 # bystanders BUILD SEEDS
 bystanders() { use_daemon "$1" && tests/conservation/run.py --bystanders --jobs 1 --first "$(seed)" --seeds "$2"; }

@@ -230,6 +230,10 @@ bool Journal::rotate(std::uint64_t least_bytes, Appended* result) {
     }
   }
   if (current_) {
+    // A large batch can leave most of a file unused, and older files may keep that one for long.
+    // Only space is lost if this fails.
+    if (options_.reserve_bytes > 0 && current_->size - current_->end > file_bytes() / 2)
+      current_->file->truncate(current_->end);
     if (current_->unsynced) to_sync_.push_back(current_);
     closed_.push_back({current_->name, current_->end, false});
     closed_untold_.push_back({current_->name.number, current_->end});

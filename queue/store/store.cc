@@ -62,6 +62,7 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
                                                  options_.reserve_bytes, recovered_.journal_format},
                                 recovered_.next_journal_file);
   budget_ = std::make_unique<DiskBudget>(disk_, *journal_, options_.journal_file_bytes);
+  segments_.set_budget(*budget_);
   store_clock_ =
       std::make_unique<StoreClock>(clock, *journal_, recovered_.clock, options_.on_clock_step);
   for (auto& [id, queue] : recovered_.queues)
@@ -215,8 +216,9 @@ void Store::take_error(const DiskError& error) {
 void Store::post_save(Wish wish) {
   if (save_posted_.exchange(true)) return;
   worker_.post([this, wish] {
-    save_posted_.store(false);
+    // In this order, journal_overflows() sees no gap.
     begin_saving(wish);
+    save_posted_.store(false);
   });
 }
 
@@ -234,9 +236,22 @@ void Store::shrink_journal() {
   if (shrunk_at_.exchange(seen) != seen || !budget_->is_full()) post_save({true, is_sparse});
 }
 
+void Store::release_large_move(std::uint64_t claimed_bytes) {
+  // Files are deleted oldest first, and the messages of that file need room to leave it. If moves
+  // took that room, no consumer could free the files that they have filled.
+  if (budget_->sets_space_aside() && (is_journal_long() || budget_->is_short())) {
+    needs_later_state_ = true;
+    post_save({true});
+  }
+  budget_->release(claimed_bytes);
+  budget_->give_back_space();
+}
+
 bool Store::journal_overflows() const {
-  if (!save_posted_ && !saving_) return false;
-  if (is_shrinking_) return true;
+  return (save_posted_ || saving_) && (is_shrinking_ || is_journal_long());
+}
+
+bool Store::is_journal_long() const {
   const std::int64_t length = static_cast<std::int64_t>(journal_->written()) - journal_begin_;
   return length > static_cast<std::int64_t>(options_.journal_bytes + journal_extra_ +
                                             options_.journal_file_bytes);
@@ -252,7 +267,7 @@ void Store::note_journal_length() {
 void Store::begin_saving(Wish wish) {
   const std::uint32_t current = journal_->current_file();
   if (saving_ || failed_ || !claimed_ || loops_.empty()) return;
-  if (!wish.always && current == saved_file_) return;
+  if (!needs_later_state_.exchange(false) && !wish.always && current == saved_file_) return;
   std::vector<Journal::FileInfo> files = journal_->closed_files();
   std::uint64_t bytes = 0;
   for (const Journal::FileInfo& file : files) bytes += file.bytes;
@@ -328,6 +343,7 @@ void Store::finish_saving() {
     const std::vector<Journal::FileInfo> files = journal_->closed_files();
     if (!files.empty() && files.front().name.number > retire_up_to_) post_save({true});
   }
+  if (needs_later_state_) post_save({true});
   saving_ = false;
   give_turns();
 }

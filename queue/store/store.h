@@ -96,6 +96,9 @@ class Store {
   // The disk is short of space: gives back that of journal files which hold little that is needed.
   // Any thread; to be called again and again while that lasts.
   void shrink_journal();
+  // DiskBudget::release(), for claims that include the move of a large message. On a small disk,
+  // the journal then gets shorter before the next such move begins. Call it on a loop.
+  void release_large_move(std::uint64_t claimed_bytes);
   // The journal is longer than it should be, and the state under way will shorten it. Whoever
   // publishes had better wait: a restart takes time and memory for each message of the journal. Any
   // thread; the loops get a turn when a state was saved.
@@ -107,6 +110,7 @@ class Store {
     bool shrink = false;  // no message is to need a closed file any more
   };
   void post_save(Wish wish);
+  bool is_journal_long() const;
   // On the worker:
   void begin_saving(Wish wish);
   void collect();
@@ -141,6 +145,7 @@ class Store {
   std::atomic<bool> claimed_{false};
   std::atomic<bool> save_posted_{false};
   std::atomic<bool> saving_{false};
+  std::atomic<bool> needs_later_state_{false};  // The one under way may have lacked the space.
   // Position from which on the journal is kept, if all its files were of this process.
   std::atomic<std::int64_t> journal_begin_{0};
   // Bytes by which the journal may be longer than its limit: twice what cannot go to pages. With

@@ -16,6 +16,7 @@ from bulk import BulkConnection, Publish, Refused, ack_frame, nack_frame
 
 MEBI = 1 << 20
 WATERMARK = 128 * MEBI
+SETTINGS = {"limits": {"memory_watermark": f"{WATERMARK // MEBI}MiB"}}
 DEAD = {"x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dead"}
 QUORUM = {"x-queue-type": "quorum"}
 QUEUE_KINDS = [
@@ -46,8 +47,18 @@ def make_pressure_plan(seed):
     count = min(draw.choice([1, 3, 20, 100]), 240 * MEBI // size)
     return PressurePlan(draw.choice([150, 220, 400]) * MEBI, size, draw.random() < 0.5,
                         {f"q{number}": DEAD | draw.choice(kinds) for number in range(count)},
-                        ["publish", *draw.choices(STEPS, k=4)],
-                        {"limits": {"memory_watermark": f"{WATERMARK // MEBI}MiB"}})
+                        ["publish", *draw.choices(STEPS, k=4)], SETTINGS)
+
+
+def make_large_letters_plan(seed):
+    """A few large messages die in many queues, and their dead letters would fill the disk several times."""
+    draw = random.Random(seed)
+    size = draw.choice([5, 12, 12, 16]) * MEBI
+    kinds = draw.sample(QUEUE_KINDS, 2)
+    return PressurePlan(draw.choice([150, 220]) * MEBI, size, True,
+                        {f"q{number}": DEAD | draw.choice(kinds) for number in range(draw.choice([8, 20]))},
+                        ["publish", draw.choice(["expire", "expire", "shorten", "reject"]), "publish", "publish",
+                         draw.choice(["publish", "reject", "expire"])], SETTINGS)
 
 
 class PressureScenario:

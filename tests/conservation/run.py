@@ -18,7 +18,7 @@ from bystanders import PARTS, BystanderScenario  # noqa: E402
 from daemon import binary  # noqa: E402
 from disks import NotPossible, Tmpfs  # noqa: E402
 from plan import FEATURES, make_plan  # noqa: E402
-from pressure import PressureScenario, make_pressure_plan  # noqa: E402
+from pressure import PressureScenario, make_large_letters_plan, make_pressure_plan  # noqa: E402
 from scenario import Scenario  # noqa: E402
 
 
@@ -28,7 +28,8 @@ def make_scenario(options, seed, directory, cleanup):
         scenario = BystanderScenario(directory, seed, options.without, options.patience)
         cleanup.callback(scenario.close)
         return scenario, scenario.nodes[0].output
-    plan = make_pressure_plan(seed) if options.pressure else make_plan(seed, options.without)
+    under_pressure = make_large_letters_plan if options.large_letters else make_pressure_plan
+    plan = under_pressure(seed) if options.pressure else make_plan(seed, options.without)
     if options.verbose:
         print(*(value for key, value in vars(plan).items() if key != "steps"),
               *(f"{number:3} {step}" for number, step in enumerate(plan.steps)), sep="\n", flush=True)
@@ -54,6 +55,7 @@ def run_seed(options, seed):
         except Exception as error:
             without = "".join(" --without " + name for name in options.without)
             without += " --pressure" * options.pressure + " --bystanders" * options.bystanders
+            without += " --large-letters" * options.large_letters
             return "\n".join([
                 f"VIOLATED by seed {seed} at {scenario.position}: {type(error).__name__}: {error}",
                 f"replay: LEVERET_BINARY={binary()} {sys.argv[0]} --first {seed} --seeds 1 --repeat 5 "
@@ -75,9 +77,11 @@ def main():
     add("--without", action="append", default=[], choices=[*FEATURES, *PARTS], metavar="FEATURE",
         help="leave out one of: %(choices)s")
     add("--pressure", action="store_true", help="check progress with a small disk and watermark; needs root")
+    add("--large-letters", action="store_true", help="as --pressure, with large dead letters of a fan-out")
     add("--bystanders", action="store_true", help="watch ordinary applications; even seeds need clustering")
     add("--verbose", action="store_true", help="print each plan, and keep the broker's log and data")
     options = parser.parse_args()
+    options.pressure |= options.large_letters
 
     os.environ.update(LEVERET_MANAGEMENT_PORT="0", LEVERET_METRICS_PORT="0", LEVERET_LOOPS=str(options.loops))
     seeds = list(range(options.first, options.first + options.seeds)) * options.repeat

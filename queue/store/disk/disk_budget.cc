@@ -22,6 +22,8 @@ struct DiskTerms {
   enum class Floor : std::uint8_t {
     kJournalFile,    // for the acks that follow
     kClaimsAndFile,  // The other claims count twice, as each may leave the rest of a file unused.
+    kSideBySide,     // As kJournalFile, but a large write beside others needs much more.
+    kOtherClaims,    // large claims, unless the journal has prepared the space for them
     kStreams,        // a part of the alarm's limit
     kNone,           // The write frees more than it takes, and a failed attempt loses nothing.
   };
@@ -33,17 +35,18 @@ struct DiskTerms {
 const DiskTerms& terms_of(DiskUse use) {
   using enum DiskTerms::Prepared;
   using enum DiskTerms::Floor;
-  static constexpr std::array<DiskTerms, 8> kTerms{{
+  static constexpr std::array<DiskTerms, 9> kTerms{{
       {kNextFile, kJournalFile, true},    // kOptional, within spare_bytes()
       {kSmall, kJournalFile, false},      // kPublish
       {kLastRoom, kClaimsAndFile, true},  // kCommit
       {kNothing, kStreams, false},        // kStream
-      {kNextFile, kJournalFile, true},    // kMove
+      {kNextFile, kSideBySide, true},     // kMove
       {kMargin, kJournalFile, true},      // kReturn
       {kNothing, kNone, false},           // kFreeingPages
       {kEitherFile, kJournalFile, true},  // kFreeingRewrite
+      {kNothing, kOtherClaims, false},    // kPage
   }};
-  static_assert(kTerms.size() == static_cast<std::size_t>(DiskUse::kFreeingRewrite) + 1);
+  static_assert(kTerms.size() == static_cast<std::size_t>(DiskUse::kPage) + 1);
   return kTerms[static_cast<std::size_t>(use)];
 }
 
@@ -138,6 +141,17 @@ std::uint64_t DiskBudget::free_bytes_needed(DiskUse use, std::uint64_t bytes, st
       return batch + journal_.file_bytes();
     case kClaimsAndFile:
       return (2 * batch - bytes + journal_.file_bytes()) * left.copies;
+    case kSideBySide: {
+      // Together they could take the space in which the oldest journal file has to be copied.
+      constexpr std::uint64_t kFactor = 4;
+      const bool is_alone = is_small(bytes) || is_small(batch - written_at_most(use, bytes));
+      return (is_alone ? 1 : kFactor) * batch + journal_.file_bytes();
+    }
+    case kOtherClaims:
+      return is_small(batch - bytes) ||
+                     batch - bytes <= std::max(journal_.room(), journal_.next_room())
+                 ? 0
+                 : batch;
     case kStreams:
       return batch + stream_floor_;
     case kNone:
@@ -160,21 +174,26 @@ bool DiskBudget::fits(DiskUse use, std::uint64_t bytes, std::uint64_t total) con
   if (terms.prepared != DiskTerms::Prepared::kNothing &&
       left.file_max / 2 <= (use == DiskUse::kPublish ? bytes : batch))
     return false;
-  return left.free > free_bytes_needed(use, bytes, batch, left);
+  const std::uint64_t needed = free_bytes_needed(use, bytes, batch, left);
+  return needed == 0 || left.free > needed;
 }
 
 bool DiskBudget::has_room(DiskUse use, std::uint64_t bytes) const {
   return fits(use, bytes, claimed_ + bytes);
 }
 
-bool DiskBudget::claim(DiskUse use, std::uint64_t bytes) {
+bool DiskBudget::sets_space_aside() const {
   // No other program can take so much before the claimed records are written.
   constexpr std::int64_t kSafeHeadroom = std::int64_t{1} << 30;
+  return headroom_ < kSafeHeadroom;
+}
+
+bool DiskBudget::claim(DiskUse use, std::uint64_t bytes) {
   const std::uint64_t total = claimed_ += bytes;
   // Each loop may have a large message still to write. Most small ones are written already.
   constexpr std::uint64_t kLargeBytes = std::uint64_t{1} << 20;
   const std::uint64_t unwritten = bytes < kLargeBytes ? std::min(total, 8 * kLargeBytes) : total;
-  const bool needs_file = use != DiskUse::kPublish && headroom_ < kSafeHeadroom;
+  const bool needs_file = use != DiskUse::kPublish && use != DiskUse::kPage && sets_space_aside();
   if (!fits(use, bytes, total) ||
       (needs_file && !journal_.set_aside(written_at_most(use, unwritten)))) {
     // This wakes nobody, or a waiter whose claim fails would wake itself.

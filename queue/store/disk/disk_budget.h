@@ -22,6 +22,7 @@ enum class DiskUse : std::uint8_t {
   kReturn,          // the delivery count of a returned message
   kFreeingPages,    // messages that leave an old journal file for pages
   kFreeingRewrite,  // the same, for the current journal file
+  kPage,            // a part of a segment file, while it is being written
 };
 
 // Decides what may still be written. A batch that the journal cannot take stops its whole loop,
@@ -63,6 +64,8 @@ class DiskBudget {
   // That may be on any thread, so then() should only post to its own. It claims nothing.
   void when_room(DiskUse use, std::uint64_t bytes, std::function<void()> then);
   std::uint64_t claimed() const { return claimed_; }
+  // Whether so little is free that the journal allocates the space for claims.
+  bool sets_space_aside() const;
   // Frees what the journal has set aside for claims, if all of them are released.
   void give_back_space();
 

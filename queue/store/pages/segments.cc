@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "queue/store/disk/disk_budget.h"
 #include "queue/store/pages/journal_pages.h"
 #include "queue/store/records/image_reader.h"
 #include "queue/store/records/record_batch.h"
@@ -45,12 +46,14 @@ std::optional<BodyRecord> Segments::find_or_place_image(Message& message, ImageP
   const bool is_like_owner = have_same_record(message, owner);
   const bool may_share_body = format_limit() >= kSharedBodyFormat;
   const bool uses_owner = is_like_owner || may_share_body;
+  const Lock lock(mutex_);
   BodyRecord found = message.paged_at();
-  if (found.place.segment == 0 && uses_owner) {
+  // If its own file is gone or could not be written, another one may have the body by now.
+  if (uses_owner && found.place.segment != here.segment &&
+      !segments_.contains(found.place.segment)) {
     found = owner.paged_at();
     found.has_same_image &= is_like_owner;
   }
-  const Lock lock(mutex_);
   BodyRecord* copy = nullptr;
   bool is_like_copied = false;
   while (found.place.segment != 0 && (found.has_same_image || may_share_body)) {
@@ -99,8 +102,13 @@ DiskResult<std::vector<PageLocation>> Segments::write(const std::vector<PageWrit
   const std::uint64_t least_shared = least_shared_bytes(pages);
   std::vector<MessageTarget> target(1);
   const auto flush = [&]() -> DiskFailure {
+    // The floor of every claim leaves room for a small file.
+    const bool claims = budget_ != nullptr && !budget_->is_small(offset + batch.bytes());
+    if (claims && !budget_->claim(DiskUse::kPage, batch.bytes()))
+      return disk_error("write", name.text(), ENOSPC);
     batch.seal(name, offset);
     auto error = file->write_at(offset, batch.parts());
+    if (claims) budget_->release(batch.bytes());
     offset += batch.bytes();
     batch.clear();
     return error;

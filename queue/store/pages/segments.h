@@ -21,6 +21,8 @@
 
 namespace leveret::queue::store {
 
+class DiskBudget;
+
 // The bytes from `begin` to `end` of a journal file.
 struct JournalRange {
   std::uint32_t file = 0;
@@ -68,6 +70,9 @@ class Segments {
   Segments(Disk& disk, std::function<std::uint64_t()> random,
            std::uint64_t shared_body_bytes = kSharedBodyBytes)
       : disk_(disk), random_(std::move(random)), shared_body_bytes_(shared_body_bytes) {}
+
+  // From now on, write() fails instead of taking space that others have claimed there.
+  void set_budget(DiskBudget& budget) { budget_ = &budget; }
 
   // Writes the pages into a new file and makes it durable; one location each, in their order.
   // `wall_minus_monotonic`: added to the entries' times. After a failure nothing is left behind.
@@ -168,6 +173,7 @@ class Segments {
   void report(Flaws flaws, const std::function<void(const Damage&)>& on_damage);
 
   Disk& disk_;
+  DiskBudget* budget_ = nullptr;
   std::function<std::uint64_t()> random_;
   const std::uint64_t shared_body_bytes_;
   Mutex mutex_;

@@ -2,8 +2,11 @@
 
 #include <cstdint>
 #include <gtest/gtest.h>
+#include <memory>
+#include <string>
 #include <vector>
 
+#include "queue/store/pages/segments.h"
 #include "tests/unit/store/fake_disk.h"
 
 namespace leveret::queue::store::disk_budget_test {
@@ -48,6 +51,32 @@ TEST_F(DiskBudgetTest, EachUseStopsAtItsFloor) {
   EXPECT_EQ(allowed_with(kBytes), (std::vector{kReturn, kFreeingPages}));
   budget.note_full(true);
   EXPECT_EQ(allowed_with(kBytes), std::vector{kFreeingPages});
+}
+
+TEST_F(DiskBudgetTest, LargeMessagesMoveOneAtATimeOnASmallDisk) {
+  leave_free(10 * kBytes);
+  ASSERT_TRUE(budget.claim(kMove, kBytes));
+  EXPECT_FALSE(budget.has_room(kMove, kBytes));
+  EXPECT_TRUE(budget.has_room_without_claims(kMove, kBytes));
+  EXPECT_TRUE(budget.has_room(kMove, 100));
+  EXPECT_TRUE(budget.has_room(kPublish, kBytes));
+  leave_free(100 * kBytes);
+  EXPECT_TRUE(budget.has_room(kMove, kBytes));
+}
+
+TEST_F(DiskBudgetTest, APageLeavesTheSpaceThatAPublishHasClaimed) {
+  Segments segments(disk, [] { return 7; });
+  segments.set_budget(budget);
+  const MessageRef message = Message::create({"", "", {"\0\0", 2}}, std::string(kBytes, 'b'));
+  const auto run = std::make_shared<std::vector<Entry>>(1, Entry{MessageSeq(1), message});
+  leave_free(3 * kBytes / 2);
+  ASSERT_TRUE(budget.claim(kPublish, kBytes));
+  const auto refused = segments.write({{1, 1, run}}, 0);
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().no_space());
+  budget.release(kBytes);
+  EXPECT_TRUE(segments.write({{1, 1, run}}, 0));
+  EXPECT_EQ(budget.claimed(), 0U);
 }
 
 TEST_F(DiskBudgetTest, AWaiterIsWokenOnceWhenItsBytesFit) {

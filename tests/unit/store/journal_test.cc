@@ -97,6 +97,19 @@ TEST_F(JournalTest, SpaceThatWasSetAsideIsGivenBack) {
   EXPECT_EQ(after_power_cut(), "1:m");
 }
 
+TEST_F(JournalTest, AFileThatALargeBatchClosesGivesBackItsUnusedSpace) {
+  Journal journal(disk_, {kFileBytes, [this] { return salt_++; }, kFileBytes}, 1);
+  ASSERT_TRUE(journal.set_aside(20 * kFileBytes));
+  for (const std::uint64_t body : {std::uint64_t{1}, 30 * kFileBytes}) {
+    RecordBatch batch;
+    batch.add_message({}, message(std::string(body, 'm')), {{{1, ++seq_}, 0, false}}, {});
+    ASSERT_EQ(journal.append(batch).outcome, Outcome::kWritten);
+  }
+  EXPECT_LT(disk_.bytes_used(), 33 * kFileBytes);
+  ASSERT_TRUE(journal.sync());
+  EXPECT_EQ(after_power_cut(), "1:m 2:mmmmmmmm");
+}
+
 TEST_F(JournalTest, WhatWasSyncedSurvivesAPowerCut) {
   const auto first = append(10);
   EXPECT_EQ(journal_.durable(), 0u);

@@ -47,6 +47,23 @@ RC_GTEST_PROP(SharedBodies, ComeBackAsTheyWereWrittenAndAreStoredOnce, (bool is_
   if (!is_old_format) RC_ASSERT(segments.bytes_written() < (vacated + 2) * kBodyBytes);
 }
 
+TEST(SharedBodies, AreFoundByACopyWhoseOwnPageCouldNotBeWritten) {
+  FakeDisk disk;
+  Segments segments(disk, [] { return 7; });
+  const auto write = [&segments](const MessageRef& message) {
+    const auto run = std::make_shared<std::vector<Entry>>(1, Entry{MessageSeq(1), message});
+    return static_cast<bool>(segments.write({{1, 1, run}}, 0));
+  };
+  const MessageRef original = large_message();
+  const MessageRef letter = rebuilt(*original, {.exchange = "dead"});
+  disk.set_capacity(kBodyBytes / 2);
+  ASSERT_FALSE(write(letter));
+  disk.set_capacity(3 * kBodyBytes / 2);
+  ASSERT_TRUE(write(original));
+  EXPECT_TRUE(write(letter));
+  EXPECT_TRUE(write(original));
+}
+
 TEST(SharedBodies, TakeTheirMemoryOnceAndOnlyWhileTheyAreUsed) {
   const std::string image = large_message()->image();
   const std::int64_t before = Message::bytes_alive();

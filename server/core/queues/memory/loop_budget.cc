@@ -37,7 +37,12 @@ bool LoopBudget::claim(queue::store::DiskUse use, const queue::Message& message)
   const std::uint64_t bytes = queue::memory_of(message);
   if (!disk_budget_of(loop_).claim(use, bytes)) return false;
   open_.disk_bytes += bytes;
-  if (use == queue::store::DiskUse::kPublish) return true;
+  if (use == queue::store::DiskUse::kPublish) {
+    open_.has_publish = true;
+    return true;
+  }
+  open_.has_large_move |=
+      use == queue::store::DiskUse::kMove && !disk_budget_of(loop_).is_small(bytes);
   open_.window_bytes += bytes + kMoveOverhead;
   window_bytes_ += bytes + kMoveOverhead;
   return true;
@@ -153,15 +158,28 @@ void LoopBudget::resume_listed() {
 }
 
 void LoopBudget::release_when_durable() {
-  const auto release = [this, claims = std::exchange(open_, {})](bool) {
-    disk_budget_of(loop_).release(claims.disk_bytes);
-    window_bytes_ -= claims.window_bytes;
-    is_due_ = !waiting_.empty();
+  const Claims claims = std::exchange(open_, {});
+  const auto await_records = [this, claims](Loop&) {
+    queues_of(loop_).dead_letters().when_recorded([this, claims] {
+      queue::store::QueueStore& store = store_of(loop_);
+      if (!store.has_pending() && !store.waits()) return release(claims);
+      store.when_durable([this, claims](bool) { release(claims); });
+    });
   };
-  queues_of(loop_).dead_letters().when_recorded([&store = store_of(loop_), release] {
-    if (store.has_pending() || store.waits()) return store.when_durable(release);
-    release(true);
-  });
+  // A publish to queues of other loops has no record until those have seen it.
+  if (claims.has_publish && loop_.loops().count() > 1)
+    return round_trip_to_all(loop_, await_records);
+  await_records(loop_);
+}
+
+void LoopBudget::release(const Claims& claims) {
+  if (claims.has_large_move) {
+    journal_of(loop_).commit_point().store().release_large_move(claims.disk_bytes);
+  } else {
+    disk_budget_of(loop_).release(claims.disk_bytes);
+  }
+  window_bytes_ -= claims.window_bytes;
+  is_due_ = !waiting_.empty();
 }
 
 bool LoopBudget::has_target_backlog(const QueueHost& target) {

@@ -66,12 +66,15 @@ class LoopBudget final : public queue::Budget {
   struct Claims {
     std::uint64_t disk_bytes = 0;
     std::uint64_t window_bytes = 0;
+    bool has_publish = false;
+    bool has_large_move = false;
   };
 
   // Returns Room::kNoDisk.
   queue::Room await_disk(std::uint64_t bytes);
   void resume_listed();
   void release_when_durable();
+  void release(const Claims& claims);
   void watch_target(const QueueId& source, const QueueId& target);
 
   Loop& loop_;
