@@ -44,7 +44,7 @@ TEST_F(JournalTest, WhatWasAppendedSurvivesAKill) {
 
 TEST_F(JournalTest, ClaimedMovesFitAfterAnotherProgramHasFilledTheDisk) {
   constexpr std::uint64_t kBodyBytes = 5U << 20;
-  constexpr std::uint64_t kDiskBytes = 100U << 20;
+  constexpr std::uint64_t kDiskBytes = 200U << 20;  // A smaller disk takes fewer at once.
   constexpr int kMoves = 3;
   disk_.set_capacity(kDiskBytes);
   Journal journal(disk_, {kBodyBytes, [this] { return salt_++; }, kFileBytes}, 1);
