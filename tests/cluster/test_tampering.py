@@ -77,11 +77,24 @@ def test_an_extra_file_is_set_aside_and_a_restored_directory_catches_up(cluster,
     assert read(victim, "q") == list(range(20))
 
 
-def test_a_leader_that_the_majority_outvotes_steps_down(unstarted):
-    cluster = unstarted.start()
-    leader = cluster.leader()
-    publish(leader, "log", range(300), size=1000, arguments=STREAM)
+def restart_with_stream(cluster):
+    """Returns the leader. The first pass of the audit then has the stream's files, and compares them last.
+
+    The pause before a second pass is nine times as long as the first one, which can be minutes on a busy machine.
+    """
+    publish(cluster.leader(), "log", range(300), size=1000, arguments=STREAM)
     await_same_files(*cluster.nodes)
+    for node in cluster.nodes:
+        node.process.terminate()
+    for node in cluster.nodes:
+        assert node.process.wait(PATIENCE) == 0
+    for node in cluster.nodes:
+        node.start()
+    return cluster.leader()
+
+
+def test_a_leader_that_the_majority_outvotes_steps_down(cluster):
+    leader = restart_with_stream(cluster)
     leader.flip_bit(min(leader.data.glob("stream-*.log")).name)
     leader.wait_log("differs from that of the majority").wait_log("does not lead any more")
     await_same_files(*cluster.nodes)
@@ -132,9 +145,7 @@ def stream_files(node):
 
 
 def test_two_nodes_with_the_same_corrupt_file_do_not_outvote_the_third(cluster):
-    leader, followers = cluster.leader(), cluster.followers()
-    publish(leader, "log", range(300), size=1000, arguments=STREAM)
-    await_same_files(*cluster.nodes)
+    leader, followers = restart_with_stream(cluster), cluster.followers()
     valid = stream_files(leader)[0].read_bytes()
     for node in followers:
         node.flip_bit(stream_files(node)[0].name)
