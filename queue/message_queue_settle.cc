@@ -302,7 +302,8 @@ void MessageQueue::reload(Page& page, const std::vector<LoadedMessage>& messages
 
 void MessageQueue::apply_settings(const config::QueueSettings& settings, MonotonicMs now,
                                   Effects* effects) {
-  const bool ttl_changed = settings.message_ttl_ms != parts_.settings.message_ttl_ms;
+  const bool ttl_changed = settings.message_ttl_ms != parts_.settings.message_ttl_ms ||
+                           settings.earlier_ttls != parts_.settings.earlier_ttls;
   // As in RabbitMQ, a queue that was idle before has all of its new time.
   if (settings.expires_ms != parts_.settings.expires_ms) parts_.last_used = now;
   const bool groups_changed = settings.group_by != parts_.settings.group_by ||

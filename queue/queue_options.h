@@ -33,11 +33,17 @@ inline bool stores_every_message(const config::QueueSettings& settings) {
   return settings.type != config::QueueType::kClassic || settings.delays || settings.holds_discards;
 }
 
+// When the queue's TTL ends for a message; kNever: it does not.
+inline MonotonicMs end_of_ttl(const config::QueueSettings& settings, MonotonicMs published_at) {
+  if (!settings.message_ttl_ms) return kNever;
+  const std::int64_t ttl = settings.message_ttl_at(published_at);
+  return ttl == INT64_MAX ? kNever : published_at + ttl;
+}
+
 // When a message expires in a queue with these settings; kNever: it does not.
 inline MonotonicMs expiry(const config::QueueSettings& settings, const Message& message,
                           MonotonicMs published_at) {
-  MonotonicMs at = kNever;
-  if (settings.message_ttl_ms) at = published_at + *settings.message_ttl_ms;
+  MonotonicMs at = end_of_ttl(settings, published_at);
   if (message.expiration_ms() >= 0 && settings.type != config::QueueType::kStream &&
       !settings.ignores_expiration) {
     at = std::min(at, published_at + message.expiration_ms());

@@ -37,11 +37,22 @@ enum class RetryType : std::uint8_t { kDisabled, kAll, kFailed, kReturned };
 // How the wait grows with the delivery count: x-delayed-retry-backoff.
 enum class RetryBackoff : std::uint8_t { kLinear, kExponential };
 
+// Messages that were published up to a time keep a longer TTL than later ones.
+struct EarlierTtl {
+  std::int64_t published_until_ms = 0;
+  std::int64_t ttl_ms = INT64_MAX;  // INT64_MAX: they have none
+
+  bool operator==(const EarlierTtl&) const = default;
+};
+
 // What steers a queue, from its arguments, its policy and its operator policy (see policy.h for the
 // precedence). One value that a policy change replaces whole on a live queue.
 struct QueueSettings {
   QueueType type = QueueType::kClassic;
   std::optional<std::int64_t> message_ttl_ms;
+  // By the monotonic clock, oldest first. Each TTL is longer than the next, and than
+  // message_ttl_ms.
+  std::vector<EarlierTtl> earlier_ttls;
   std::optional<std::int64_t> expires_ms;
   std::optional<std::int64_t> max_length;
   std::optional<std::int64_t> max_length_bytes;
@@ -92,6 +103,14 @@ struct QueueSettings {
   std::optional<std::int64_t> segment_bytes;
   std::optional<std::int64_t> key_ttl_ms;  // how long a message outlives the next one of its key
   std::string key_header;                  // empty: the routing key is the key
+
+  // The TTL of a message that was published at that time. INT64_MAX: it has none.
+  std::int64_t message_ttl_at(std::int64_t published_ms) const {
+    for (const EarlierTtl& it : earlier_ttls) {
+      if (published_ms <= it.published_until_ms) return it.ttl_ms;
+    }
+    return message_ttl_ms.value_or(INT64_MAX);
+  }
 
   // Whether dead letters are kept until they can be delivered. As in RabbitMQ that takes overflow
   // reject-publish, too; else the strategy is at-most-once, whatever was asked for.

@@ -41,8 +41,14 @@ MonotonicMs PageExpiry::page_deadline(const Page& page) const {
   if (settings_.ignores_expiration) return kNever;
   if (page.unread_due) return *page.unread_due;
   MonotonicMs at = page.own_expiry_min;
-  if (settings_.message_ttl_ms && page.published_min != kNever) {
-    at = std::min(at, page.published_min + *settings_.message_ttl_ms);
+  if (page.published_min == kNever) return at;
+  at = std::min(at, end_of_ttl(settings_, page.published_min));
+  // Later messages of the page may have a shorter TTL than its first.
+  for (std::size_t i = 0; i < settings_.earlier_ttls.size(); ++i) {
+    const MonotonicMs until = settings_.earlier_ttls[i].published_until_ms;
+    const bool ends_before = i < earlier_seqs_.size() && page.alive.last() < earlier_seqs_[i];
+    if (ends_before) break;
+    if (page.published_min <= until) at = std::min(at, end_of_ttl(settings_, until + 1));
   }
   return at;
 }
@@ -150,6 +156,13 @@ void PageExpiry::forget_soon() {
 
 void PageExpiry::review_deadlines() {
   forget_soon();
+  earlier_seqs_.assign(settings_.earlier_ttls.size(), 0);
+  for (std::size_t i = 0; i < earlier_seqs_.size(); ++i) {
+    for (const auto& [number, page] : table_.pages) {
+      if (page->published_min <= settings_.earlier_ttls[i].published_until_ms)
+        earlier_seqs_[i] = std::max(earlier_seqs_[i], page->alive.first());
+    }
+  }
   pages_deadline_ = kNever;
   for (const auto& [number, page] : table_.pages) note_deadline(*page);
 }

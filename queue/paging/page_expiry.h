@@ -78,6 +78,9 @@ class PageExpiry {
   boost::unordered_flat_map<std::uint64_t, Entry, std::hash<std::uint64_t>, std::equal_to<>,
                             CountedAllocator<std::pair<const std::uint64_t, Entry>>>
       soon_;
+  // For each of the settings' earlier TTLs: a seq below which all messages have that TTL or a
+  // longer one. Without it, every page of a backlog would be read when the new TTL first ends.
+  std::vector<std::uint64_t> earlier_seqs_;
   DuePoint unread_due_;
   PageNumber due_page_ = 0;  // where that is; 0: there is none
   bool reading_due_page_ = false;

@@ -107,6 +107,18 @@ TEST_F(ExpiryInPages, DueMessagesDieInOrderWhereverTheyAre) {
   EXPECT_EQ(queue_.counts().ready, 0u);
 }
 
+TEST_F(ExpiryInPages, AShorterTtlReadsOnlyThePagesThatMayHaveNewMessages) {
+  restore({stored_page(1, 2), stored_page(3, 4), stored_page(5, 7), stored_page(8, 9)}, {10});
+  config::QueueSettings settings = options().settings;
+  settings.earlier_ttls = {{published_at(5), 10 * kTtl}};
+  queue_.apply_settings(settings, kNow, &effects_);
+  collect();
+  EXPECT_EQ(reads_, std::vector<PageNumber>{3});
+  answer_reads();
+  EXPECT_EQ(dead_, (std::vector<std::uint64_t>{6, 7, 8, 9, 10}));
+  EXPECT_EQ(queue_.counts().ready, 5U);
+}
+
 TEST_F(ExpiryInPages, APageAroundAnotherStaysInMemoryOnAFullDisk) {
   RestoredQueue restored;
   restored.last_seq = 3;

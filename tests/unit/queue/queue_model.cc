@@ -67,6 +67,10 @@ std::optional<QueueModel::Message> QueueModel::take_unacked(std::uint64_t seq) {
 MonotonicMs QueueModel::expiry(const Message& message) const {
   MonotonicMs at = kNever;
   if (settings_.message_ttl_ms) at = message.published_at + *settings_.message_ttl_ms;
+  for (const config::EarlierTtl& earlier : settings_.earlier_ttls) {
+    if (message.published_at > earlier.published_until_ms) continue;
+    at = std::max(at, earlier.ttl_ms == INT64_MAX ? kNever : message.published_at + earlier.ttl_ms);
+  }
   if (message.expiration_ms >= 0) {
     at = std::min(at, message.published_at + message.expiration_ms);
   }

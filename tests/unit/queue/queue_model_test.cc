@@ -113,6 +113,12 @@ config::QueueSettings random_settings() {
   if (*rc::gen::arbitrary<bool>()) {
     settings.dead_letter_strategy = config::DeadLetterStrategy::kAtLeastOnce;
   }
+  if (settings.message_ttl_ms && *rc::gen::arbitrary<bool>()) {
+    // The model's clock starts at 1000.
+    const std::int64_t until = *rc::gen::inRange<std::int64_t>(1000, 1100);
+    settings.earlier_ttls = {{until, maybe<std::int64_t>(100, 200).value_or(INT64_MAX)},
+                             {until + 30, *rc::gen::inRange<std::int64_t>(40, 100)}};
+  }
   return settings;
 }
 
