@@ -7,6 +7,7 @@
 #include "config/metadata/configured_names.h"
 #include "config/metadata/remembered_row.h"
 #include "config/model/password.h"
+#include "config/skipped_entries.h"
 #include "config/yaml/included_definitions.h"
 #include "config/yaml/yaml_users.h"
 #include "protocol/base/words.h"
@@ -154,6 +155,14 @@ void keep_password_hashes(const Definitions& last, Definitions* fresh) {
 
 void carry_over(const Configuration& last, Configuration* fresh) {
   keep_password_hashes(last.definitions, &fresh->definitions);
+  // Only the control loop knows all exchanges, queues and bindings, so the planner keeps those.
+  if (!fresh->skipped.empty()) {
+    Definitions catalog = last.definitions;
+    catalog.exchanges.clear();
+    catalog.queues.clear();
+    catalog.bindings.clear();
+    keep_last_versions(catalog, last.applied.unmatched_entries, fresh);
+  }
   if (fresh->is_empty && !last.file.empty()) return keep_missing_file(last, fresh);
   if (lacks_default_login(last, *fresh)) keep_default_user(last.definitions, fresh);
   keep_default_vhost(last.definitions, fresh);
@@ -265,6 +274,7 @@ Configuration carry_over_at_start(const StoredDefinitions& stored, Configuration
     last->definitions.users = fresh->definitions.users;
     last->definitions.permissions.clear();
     last->definitions.topic_permissions.clear();
+    if (last->applied.file.digest.empty()) last->definitions.parameters.clear();
   }
   if (last->applied.version == 0) {
     const std::vector<std::string> local = last->settings.loopback_users;
@@ -274,15 +284,20 @@ Configuration carry_over_at_start(const StoredDefinitions& stored, Configuration
   return std::move(*last);
 }
 
-void keep_cluster_configuration(const Configuration& applied, Configuration* file) {
+void keep_applied_configuration(const Configuration& applied, Configuration* file) {
   copy_replicated(applied, file);
   file->is_outdated = true;
   file->allows_loss = false;
+  file->skipped.clear();
   file->add_finding(
       "file_not_applied",
-      "the leader's file differs from version " + std::to_string(applied.applied.version) +
-          " of the cluster's configuration, which stays in effect. Give all nodes the file that "
-          "you want, and run `leveretctl reload` or restart all of them");
+      file->settings.cluster
+          ? "the leader's file differs from version " + std::to_string(applied.applied.version) +
+                " of the cluster's configuration, which stays in effect. Give all nodes the file "
+                "that you want, and run `leveretctl reload` or restart all of them"
+          : "this broker was a warm standby. Its file differs from the configuration that its "
+            "source had applied, which stays in effect. `leveretctl reload --dry-run` shows the "
+            "differences. Update the file, and run `leveretctl reload`");
 }
 
 void carry_over_at_reload(const Configuration& current, Configuration* fresh) {

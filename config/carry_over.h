@@ -13,8 +13,8 @@ namespace leveret::config {
 // Returns the last applied configuration. What an earlier release has not stored is as in *fresh.
 Configuration carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh);
 
-// For a leader whose file is not the one that the cluster has applied, and may be older.
-void keep_cluster_configuration(const Configuration& applied, Configuration* file);
+// For a new leader or a promoted standby whose file is not the applied one, and may be older.
+void keep_applied_configuration(const Configuration& applied, Configuration* file);
 
 // Throws ConfigError if the file or a `definitions` directory has become empty.
 void carry_over_at_reload(const Configuration& current, Configuration* fresh);

@@ -189,9 +189,16 @@ std::uint64_t QueueView::stored_bytes_of_held() {
 }
 
 MonotonicMs QueueView::oldest_published_at() const {
-  const PagedMessages::Located oldest = parts_.paged.locate(0, 0);
-  if (oldest.entry != nullptr) return oldest.entry->published_at;
-  return oldest.page == 0 ? kNever : parts_.paged.find_page(oldest.page)->published_min;
+  MonotonicMs at = kNever;
+  for (std::size_t level = 0; level < parts_.ready.levels(); ++level) {
+    const PagedMessages::Located oldest = parts_.paged.locate(level, 0);
+    if (oldest.entry != nullptr) {
+      at = std::min(at, oldest.entry->published_at);
+    } else if (oldest.page != 0) {
+      at = std::min(at, parts_.paged.find_page(oldest.page)->published_min);
+    }
+  }
+  return at;
 }
 
 void QueueView::add_loose_entries(const Page& page, MessageSeq after,

@@ -31,7 +31,7 @@ class QueueView {
   std::uint64_t stored_bytes();
   // The same for the messages of held_seqs().
   std::uint64_t stored_bytes_of_held();
-  // For a queue without priorities. It may be too early while the oldest message is in a page.
+  // Of the ready messages; kNever: there is none. It may be too early while that one is in a page.
   MonotonicMs oldest_published_at() const;
   bool is_ready(const Entry& shown) const {
     return parts_.paged.locate(parts_.ready.level_of(*shown.message), shown.seq.value).seq ==

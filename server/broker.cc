@@ -50,7 +50,8 @@
 #include "server/management/statistics/low_disks.h"
 #include "server/management/statistics/sys_sampler.h"
 #include "server/management/ui/texts.h"
-#include "server/reload/plan.h"
+#include "server/reload/holds.h"
+#include "server/reload/plan_report.h"
 #include "server/reload/reloader.h"
 #include "server/runtime/process/memory.h"
 #include "server/runtime/process/memory_plan.h"
@@ -188,15 +189,16 @@ config::Configuration Broker::carry_over(const config::StoredDefinitions& stored
   configuration_.notices.clear();  // they have been logged
   config::Configuration last = config::carry_over_at_start(stored, &configuration_);
   const config::FileIdentity& applied = last.applied.file;
-  if (in_cluster() && !applied.digest.empty() && applied.digest != configuration_.as_read.digest &&
-      !replication_.all_have_read_file(applied.time_ms))
-    config::keep_cluster_configuration(last, &configuration_);
+  if (!applied.digest.empty() && applied.digest != configuration_.as_read.digest &&
+      (in_cluster() ? !replication_.all_have_read_file(applied.time_ms)
+                    : replication_.end_promotion && !configuration_.forgets_last))
+    config::keep_applied_configuration(last, &configuration_);
   for (const std::string& notice : configuration_.notices) spdlog::warn("{}", notice);
   return last;
 }
 
-FilePlan Broker::load(config::StoredDefinitions& stored) {
-  const config::Configuration last = carry_over(stored);
+FilePlan Broker::load(config::StoredDefinitions& stored, ReloadReport* report) {
+  config::Configuration last = carry_over(stored);
   guest_rule_ = std::make_unique<GuestRule>(stored, last);
   const config::NonDurableRows non_durable = adopt_non_durable(*database_, in_cluster(), &stored);
   adopt_lost_queues(configuration_.settings.data_dir, *store_, *database_, &stored);
@@ -207,11 +209,12 @@ FilePlan Broker::load(config::StoredDefinitions& stored) {
   if (const auto& events = configuration_.settings.event_exchange; events.enabled)
     control().event_vhost = events.vhost;
   control().stores_non_durable = in_cluster();
+  control().store_time_shift = store_->store().clock().shift();
   control().rule_format.raise = [this](std::uint32_t format) {
     return store_->store().journal().allow_format(format, /*is_urgent=*/true);
   };
   forget_unused_discarded_queues(control(), configuration_.definitions, store_->store(), &stored);
-  const Backlogs backlogs = stored_backlogs(stored, *store_);
+  const Backlogs backlogs = stored_backlogs(stored, *store_, control_loop().clock().now_ms());
   suspend_stored_limits(control(), stored, last, configuration_);
   load_definitions(control(), stored, non_durable, *database_);
   note_first_queue_giving_way(control(), stored, configuration_.settings,
@@ -236,14 +239,17 @@ FilePlan Broker::load(config::StoredDefinitions& stored) {
     spdlog::warn(
         "--allow-loss: changes of the configuration may drop stored messages. Remove this option "
         "before the next start");
-  return plan_file(control(), last, *registry_->made(), configuration_, backlogs,
-                   configuration_.allows_loss ? Consent::kAll : Consent::kNone);
+  // To an empty data directory, everything is new.
+  if (stored.vhosts.empty()) last.definitions = {};
+  return plan_start(control(), std::move(last), *registry_->made(), configuration_, backlogs,
+                    report);
 }
 
 void Broker::start() {
   open_database();
   config::StoredDefinitions stored = database_->take_stored();
-  const FilePlan plan = load(stored);
+  ReloadReport report;
+  const FilePlan plan = load(stored, &report);
   node_.reset(new BrokerContext{
       loops_, *registry_, *alarms_, *store_, node_name(configuration_.settings), source_.file,
       control_loop().now(), configuration_.settings, replication_.controls});
@@ -261,8 +267,9 @@ void Broker::start() {
   if (!control().event_vhost.empty())
     lifecycle_events(control_loop()).subscribe(std::make_unique<EventExchange>(control()));
   if (has_subscription_routers(control())) request_rule_format(control());
-  control().watcher->finish_turn();
+  control().complete_turn();
   control().turn.commit_start();
+  if (!configuration_.is_empty || configuration_.forgets_last) log_plan("start", report);
   database_->start([this](const std::string& error) {
     control_loop().post([this, error](Loop&) {
       spdlog::critical("definitions can no longer be stored, shutting down: {}", error);
@@ -405,6 +412,9 @@ void Broker::publish_settings() {
   config::Settings in_force = configuration_.settings;
   in_force.mqtt.literal_dots = in_force.mqtt.literal_dots.value_or(literal_dots_default_);
   if (guest_rule_->keeps_local()) in_force.loopback_users.emplace_back("guest");
+  in_force.discarded.max_bytes =
+      configuration_.applied.held_discard_bytes.value_or(in_force.discarded.max_bytes);
+  const std::uint64_t kept_bytes = in_force.discarded.max_bytes;
   in_force.mqtt.sparkplug = node_->started_with.mqtt.sparkplug;
   auto settings = std::make_shared<RuntimeSettings>();
   settings->limits = configuration_.settings.limits;
@@ -429,7 +439,6 @@ void Broker::publish_settings() {
   retained_store_of(loops_).set_limits(
       {settings->mqtt.retained_max_messages, settings->mqtt.retained_max_bytes});
   node_->certificate_expiries.set(credentials_.expiries());
-  const std::uint64_t kept_bytes = configuration_.settings.discarded.max_bytes;
   loops_.send_to_all(control_loop(), [settings, kept_bytes](Loop& loop) {
     queues_of(loop).keep_discards(kept_bytes, loop.loops().control().part<DiscardBudget>());
     paging_of(loop).set_plan(settings->memory);
@@ -508,12 +517,14 @@ void Broker::apply(const FilePlan& plan) {
   const bool lacks_file =
       configuration_.is_empty && !configuration_.file.empty() && !configuration_.forgets_last;
   control_loop().part<ShovelQueues>().follow_file(
-      plan.consent == Consent::kAll, lacks_file || configuration_.is_outdated,
+      plan.allows_loss, lacks_file || configuration_.is_outdated,
       [&] { registry_->follow(configuration_, plan.objects, plan.made); });
   node_->file_definitions.set(configuration_.definitions);
   node_->configuration_version.set(configuration_.applied.version);
   log_held_changes(*node_->held_changes.get(), plan.held);
   node_->held_changes.set(plan.held);
+  node_->left_objects.set(plan.left);
+  if (replication_.end_promotion && !configuration_.is_outdated) replication_.end_promotion();
 }
 
 std::vector<std::string> Broker::addresses() const {

@@ -67,6 +67,9 @@ struct Replication {
   // others.
   std::function<void()> on_stopping = {};
   std::function<void()> on_closed = {};
+  // Set for a promoted standby that has not applied its own file yet. The broker keeps the stored
+  // configuration, and calls this whenever it applies the file.
+  std::function<void()> end_promotion = {};
 };
 
 // The whole daemon: puts the rooms together, owns them and ends them in order.
@@ -108,6 +111,7 @@ class Broker {
   void follow(const FilePlan& plan, const Credentials& credentials);
   const config::Configuration& configuration() const { return configuration_; }
   BrokerContext& context() { return *node_; }
+  const History& history() const { return *history_; }
   Shovels& shovels() { return *shovels_; }
 
   Loops& loops() { return loops_; }
@@ -124,7 +128,7 @@ class Broker {
   // Completes `configuration_` from the stored one, which it returns.
   config::Configuration carry_over(const config::StoredDefinitions& stored);
   // Loads the stored definitions, and plans the changes of the file.
-  FilePlan load(config::StoredDefinitions& stored);
+  FilePlan load(config::StoredDefinitions& stored, ReloadReport* report);
   void apply(const FilePlan& plan);
   void publish_settings();
   void publish_users(const config::Catalog& before, const config::Catalog& in_force);

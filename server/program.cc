@@ -86,7 +86,8 @@ int serve_alone(leveret::config::Configuration configuration,
                 leveret::server::ConfigurationSource source, const leveret::Clock& clock,
                 leveret::server::Signals& signals, bool forces_promotion) {
   const leveret::config::Settings& settings = configuration.settings;
-  leveret::server::promote_standby(settings.data_dir, forces_promotion);
+  leveret::server::promote_standby(settings.data_dir, forces_promotion,
+                                   configuration.as_read.digest);
   leveret::backup::SnapshotDisk disk(
       leveret::replication::must(leveret::queue::store::open_posix_disk(settings.data_dir)));
   leveret::backup::WatchedDatabase database(disk);
@@ -95,6 +96,8 @@ int serve_alone(leveret::config::Configuration configuration,
   if (settings.replication && settings.replication->listen)
     files = copies.emplace(settings, clock, disk).for_broker();
   files.controls.take_snapshot = [&disk] { return disk.take_snapshot(); };
+  if (leveret::server::was_promoted_with(settings.data_dir, configuration.as_read.digest))
+    files.end_promotion = [dir = settings.data_dir] { leveret::server::forget_promotion(dir); };
   leveret::server::Broker broker(std::move(configuration), std::move(source), clock, files);
   broker.start();
   if (copies) copies->begin_serving();

@@ -61,18 +61,25 @@ auto stored_members(ConfigurationFinding& it) {
 auto stored_members(ParameterDefinition& it) {
   return std::tie(it.vhost, it.component, it.name, it.value);
 }
+auto stored_members(HeldKey& it) {
+  return std::tie(it.key, it.policies, it.operator_policies);
+}
+auto stored_members(EarlierTtl& it) {
+  return std::tie(it.published_until_ms, it.ttl_ms);
+}
 auto stored_members(QueueHold& it) {
   return std::tie(it.vhost, it.name, it.message_ttl_ms, it.expires_ms, it.max_length,
                   it.max_length_bytes, it.max_age_ms, it.key_ttl_ms, it.overflow,
                   it.dead_letter_exchange, it.dead_letter_routing_key, it.dead_letter_strategy,
-                  it.waits_for_reload);
+                  it.waits_for_reload, it.keys, it.earlier_ttls);
 }
 auto stored_members(AlternateHold& it) {
-  return std::tie(it.vhost, it.exchange, it.alternate);
+  return std::tie(it.vhost, it.exchange, it.alternate, it.policy);
 }
 auto stored_members(AppliedState& it) {
   return std::tie(it.version, it.file.digest, it.file.time_ms, it.holds, it.absent_parameters,
-                  it.http_auth_digest, it.oauth_digest, it.alternates);
+                  it.http_auth_digest, it.oauth_digest, it.alternates, it.held_discard_bytes,
+                  it.other_exchange_arguments, it.unmatched_entries, it.waiting_exchanges);
 }
 // The settings that decide about access, or about how long messages are kept.
 auto stored_members(Settings& it) {
@@ -205,32 +212,41 @@ bool may_hold_password(const ParameterDefinition& parameter) {
          parameter.value.find("password") != std::string::npos;
 }
 
-// Replaces what may be secret by its digest.
-void hide_secrets(Configuration* kept) {
-  for (ParameterDefinition& it : kept->definitions.parameters) {
-    if (may_hold_password(it))
-      kept->applied.absent_parameters.push_back(
-          {it.vhost, it.component, it.name, digest_of_members(it.value)});
-  }
-  std::erase_if(kept->definitions.parameters, may_hold_password);
-  if (kept->is_outdated) return;
-  kept->applied.http_auth_digest = digest_of_members(kept->settings.auth.http);
-  kept->applied.oauth_digest = digest_of_oauth(kept->settings.auth);
+// Replaces the parameters that may be secret by their digests.
+void hide_passwords(Configuration* kept) {
+  std::erase_if(kept->definitions.parameters, [kept](const ParameterDefinition& it) {
+    if (!may_hold_password(it) || kept->definitions.exported_parameters.contains(catalog_key(it)))
+      return false;
+    kept->applied.absent_parameters.push_back(
+        {it.vhost, it.component, it.name, digest_of_parameter(it)});
+    return true;
+  });
 }
 
 }  // namespace
 
+bool is_replicated(const Configuration& configuration) {
+  return configuration.settings.cluster || configuration.settings.replication ||
+         configuration.is_outdated;
+}
+
+std::string digest_of_parameter(const ParameterDefinition& parameter) {
+  return digest_of_members(parameter.value);
+}
+
 FileIdentity identity_of(const Configuration& file, std::int64_t read_at_ms) {
-  if (!file.settings.cluster) return {"", read_at_ms};
+  const Settings& settings = file.settings;
+  const std::string secret = settings.cluster       ? settings.cluster->secret
+                             : settings.replication ? settings.replication->secret
+                                                    : "";
   Definitions all = file.definitions;
-  // Each process salts a password differently.
+  // Each process salts a password differently. The digest is stored, so without a secret it would
+  // be a fast hash for guessing passwords.
   for (UserDefinition& user : all.users) {
-    if (!user.password.text.empty()) user.password_hash = user.password.text;
+    if (!user.password.text.empty()) user.password_hash = secret.empty() ? "" : user.password.text;
   }
-  // The digest is stored. Without the secret, it would be a fast hash for guessing those passwords.
-  return {digest_of_members(file.settings.cluster->secret, all, all.parameters, file.settings,
-                            file.loopback_users_configured, file.settings.auth.http,
-                            digest_of_oauth(file.settings.auth)),
+  return {digest_of_members(secret, all, all.parameters, settings, file.loopback_users_configured,
+                            settings.auth.http, digest_of_oauth(settings.auth)),
           read_at_ms};
 }
 
@@ -247,12 +263,12 @@ void copy_replicated(const Configuration& applied, Configuration* file) {
   const auto report = [file](const std::string& what) {
     file->add_finding("setting_ignored",
                       what +
-                          " is not in use, because this node's file does not have it as the "
-                          "cluster has applied it. Update the file, and run `leveretctl reload`");
+                          " is not in use, because this node's file does not have it as it was "
+                          "last applied. Update the file, and run `leveretctl reload`");
   };
   std::erase_if(file->applied.absent_parameters, [&](const ParameterDefinition& absent) {
     const ParameterDefinition* same = own.get(catalog_key(absent));
-    const bool is_known = same != nullptr && digest_of_members(same->value) == absent.value;
+    const bool is_known = same != nullptr && digest_of_parameter(*same) == absent.value;
     is_known ? file->definitions.parameters.push_back(*same)
              : report("the " + absent.component + " '" + absent.name + "' in vhost '" +
                       absent.vhost + "'");
@@ -271,11 +287,12 @@ void copy_replicated(const Configuration& applied, Configuration* file) {
 
 Change remembered_row(const Configuration& applied) {
   Configuration kept = applied;
-  if (kept.settings.cluster) {
-    hide_secrets(&kept);
-  } else {
+  hide_passwords(&kept);
+  if (!is_replicated(kept)) {
     drop_durable_objects(&kept.definitions);
-    kept.definitions.parameters.clear();
+  } else if (!kept.is_outdated) {
+    kept.applied.http_auth_digest = digest_of_members(kept.settings.auth.http);
+    kept.applied.oauth_digest = digest_of_oauth(kept.settings.auth);
   }
   std::erase_if(kept.findings,
                 [](const auto& it) { return std::string_view(it.trouble) != kDefinitionsEmpty; });
@@ -297,6 +314,9 @@ std::optional<Configuration> read_remembered_row(const StoredDefinitions& stored
     auto value = protocol::FieldTable(row.value).begin();
     read_member(value, remembered);
     for (ConfigurationFinding& finding : remembered.findings) finding.trouble = kDefinitionsEmpty;
+    for (QueueHold& hold : remembered.applied.holds) hold.derive_keys();
+    for (const ParameterDefinition& it : remembered.definitions.parameters)
+      remembered.definitions.exported_parameters.insert(catalog_key(it));
     return remembered;
   }
   return std::nullopt;

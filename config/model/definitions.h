@@ -4,6 +4,7 @@
 #include <compare>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -178,6 +179,9 @@ struct Definitions {
   // The included file of each definition that has one: by its section, its vhost or "/", and its
   // name. A permission has the name of its user, and a binding "SOURCE DESTINATION KEY".
   std::map<std::array<std::string, 3>, std::string> included_from = {};
+  // The parameters that come from a file in RabbitMQ's format, by vhost, component and name. Such
+  // an entry can be skipped later, so it is stored even if it has a password.
+  std::set<std::array<std::string, 3>> exported_parameters = {};
 };
 
 }  // namespace leveret::config

@@ -19,7 +19,6 @@ namespace {
 using Source = EffectiveKey::Source;
 using Policy = std::shared_ptr<const PolicyDefinition>;
 
-constexpr std::string_view kAlternateKey = "alternate-exchange";
 constexpr std::string_view kPausedKey = "paused";
 
 // Who wants to set a key.

@@ -15,6 +15,8 @@
 // What arguments, policies and operator policies come to for one object, and who set what.
 namespace leveret::config {
 
+inline constexpr std::string_view kAlternateKey = "alternate-exchange";
+
 struct EffectiveKey {
   enum class Source : std::uint8_t { kArgument, kPolicy, kOperatorPolicy };
 

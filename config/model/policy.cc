@@ -20,6 +20,26 @@ bool is_stronger_policy(const PolicyDefinition& a, const PolicyDefinition& b) {
 
 }  // namespace
 
+AppliedPolicies strongest_of(AppliedPolicies matching) {
+  std::ranges::sort(matching,
+                    [](const auto& a, const auto& b) { return is_stronger_policy(*a, *b); });
+  const auto stands_alone = [](const auto& it) { return !it->merge; };
+  const auto winner = std::ranges::find_if(matching, stands_alone);
+  if (winner != matching.end())
+    matching.erase(std::remove_if(winner + 1, matching.end(), stands_alone), matching.end());
+  return matching;
+}
+
+PolicyDefinition with_keys(PolicyDefinition policy,
+                           const std::function<bool(std::string_view)>& keeps) {
+  protocol::FieldTableBuilder kept;
+  for (const auto& [key, value] : FieldTable(policy.definition)) {
+    if (keeps(key)) kept.value(key, value);
+  }
+  policy.definition = kept.take();
+  return policy;
+}
+
 std::string literal_prefix(std::string_view pattern) {
   if (!pattern.starts_with('^') || pattern.find('|') != pattern.npos) return "";
   constexpr std::string_view kPlain = "_-:/@=";
@@ -120,7 +140,7 @@ bool PolicySet::applies(const Compiled& compiled, PolicyTarget target) {
 }
 
 AppliedPolicies PolicySet::matching(const Index& index, std::string_view vhost, PolicyTarget target,
-                                    std::string_view name) {
+                                    std::string_view name, const Filter& ignores) {
   const auto of_vhost = index.find(vhost);
   if (of_vhost == index.end()) return {};
   const auto& [by_prefix, prefix_sizes] = of_vhost->second;
@@ -134,7 +154,9 @@ AppliedPolicies PolicySet::matching(const Index& index, std::string_view vhost, 
       const PolicyDefinition& policy = *compiled.policy;
       const bool has_lost =
           !policy.merge && winner != nullptr && !is_stronger_policy(policy, *winner->policy);
-      if (has_lost || !applies(compiled, target) || !compiled.pattern.matches(name)) continue;
+      if (has_lost || !applies(compiled, target) || !compiled.pattern.matches(name) ||
+          (ignores && ignores(policy)))
+        continue;
       if (policy.merge) {
         result.push_back(compiled.policy);
       } else {
@@ -143,19 +165,17 @@ AppliedPolicies PolicySet::matching(const Index& index, std::string_view vhost, 
     }
   }
   if (winner != nullptr) result.push_back(winner->policy);
-  std::ranges::sort(result,
-                    [](const auto& a, const auto& b) { return is_stronger_policy(*a, *b); });
-  return result;
+  return strongest_of(std::move(result));
 }
 
-AppliedPolicies PolicySet::match(std::string_view vhost, PolicyTarget target,
-                                 std::string_view name) const {
-  return matching(policies_, vhost, target, name);
+AppliedPolicies PolicySet::match(std::string_view vhost, PolicyTarget target, std::string_view name,
+                                 const Filter& ignores) const {
+  return matching(policies_, vhost, target, name, ignores);
 }
 
 AppliedPolicies PolicySet::match_operator(std::string_view vhost, PolicyTarget target,
-                                          std::string_view name) const {
-  return matching(operator_policies_, vhost, target, name);
+                                          std::string_view name, const Filter& ignores) const {
+  return matching(operator_policies_, vhost, target, name, ignores);
 }
 
 std::optional<std::string> validate_policy_definition(FieldTable definition, bool operator_policy) {

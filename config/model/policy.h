@@ -33,6 +33,13 @@ inline PolicyTarget target_of(QueueType type) {
 // The policies that apply to one object, strongest first: each key is set by the first that has it.
 using AppliedPolicies = std::vector<std::shared_ptr<const PolicyDefinition>>;
 
+// Returns those that apply to an object which all of these policies match.
+AppliedPolicies strongest_of(AppliedPolicies matching);
+
+// A copy of the policy that has only the keys for which keeps() holds.
+PolicyDefinition with_keys(PolicyDefinition policy,
+                           const std::function<bool(std::string_view)>& keeps);
+
 // Text that every name which matches the pattern begins with. Empty if that is not obvious.
 std::string literal_prefix(std::string_view pattern);
 
@@ -62,9 +69,12 @@ class PolicySet {
   // sorts first is stronger, so that the choice is stable (RabbitMQ leaves it open). An empty
   // pattern matches every name. A policy none of whose keys the queue type can follow is passed
   // over.
-  AppliedPolicies match(std::string_view vhost, PolicyTarget target, std::string_view name) const;
-  AppliedPolicies match_operator(std::string_view vhost, PolicyTarget target,
-                                 std::string_view name) const;
+  // Policies for which ignores() holds are passed over too.
+  using Filter = std::function<bool(const PolicyDefinition&)>;
+  AppliedPolicies match(std::string_view vhost, PolicyTarget target, std::string_view name,
+                        const Filter& ignores = nullptr) const;
+  AppliedPolicies match_operator(std::string_view vhost, PolicyTarget target, std::string_view name,
+                                 const Filter& ignores = nullptr) const;
 
  private:
   struct Compiled : PolicyScope {
@@ -84,7 +94,7 @@ class PolicySet {
   static std::optional<PolicyScope> remove(const PolicyDefinition& policy, Index* index);
   static bool applies(const Compiled& compiled, PolicyTarget target);
   static AppliedPolicies matching(const Index& index, std::string_view vhost, PolicyTarget target,
-                                  std::string_view name);
+                                  std::string_view name, const Filter& ignores);
 
   Index policies_;
   Index operator_policies_;

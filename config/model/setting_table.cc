@@ -293,6 +293,25 @@ std::vector<std::string_view> policy_key_names() {
   return names;
 }
 
+std::string duration_with_unit(std::int64_t ms) {
+  constexpr std::int64_t kHourMs = 3'600'000;
+  // People write 24h and 48h, but 7d.
+  if (ms > 72 * kHourMs && ms % (24 * kHourMs) == 0) return std::to_string(ms / 24 / kHourMs) + "d";
+  using Unit = std::pair<std::int64_t, const char*>;
+  for (const auto& [size, unit] : {Unit{kHourMs, "h"}, Unit{60'000, "m"}, Unit{1000, "s"}}) {
+    if (ms >= size && ms % size == 0) return std::to_string(ms / size) + unit;
+  }
+  return std::to_string(ms) + "ms";
+}
+
+std::string describe_setting_value(std::string_view name, const FieldValue& value) {
+  const Setting* row = find_queue_argument(name);
+  if (row == nullptr) row = find_policy_key(name);
+  if (row != nullptr && row->value.form == ValueRule::Form::kMilliseconds && value.integer() >= 0)
+    return duration_with_unit(*value.integer());
+  return value.to_text().empty() ? "''" : value.to_text();
+}
+
 std::string classic_queue_warning(const PolicyDefinition& policy) {
   if (policy.apply_to != ApplyTo::kAll && policy.apply_to != ApplyTo::kQueues) return {};
   std::string names;

@@ -111,6 +111,11 @@ const Setting* find_policy_key(std::string_view name);
 std::vector<std::string_view> queue_argument_names();
 std::vector<std::string_view> policy_key_names();
 
+// "48h" or "1500ms", as a YAML file may have it.
+std::string duration_with_unit(std::int64_t ms);
+// The value of an argument or a policy key, for people.
+std::string describe_setting_value(std::string_view name, const protocol::FieldValue& value);
+
 // Names the keys that pass over classic queues although the policy's apply-to includes those, and
 // says what to do. Empty if there are none.
 std::string classic_queue_warning(const PolicyDefinition& policy);

@@ -147,11 +147,16 @@ void adopt_tags(YamlNode* tags) {
 // Adopts the items of a whole file, and moves parameters to where the configuration has them.
 class Adoption {
  public:
-  Adoption(YamlNode* root, const std::string& file, std::vector<std::string>* notices)
+  Adoption(YamlNode* root, const std::string& file, std::vector<std::string>* notices,
+           std::vector<SkippedEntry>* skipped)
       : root_(root),
         file_(file),
         notices_(notices),
-        items_([this](YamlPlace place, auto, const std::string& text) { note(place, text); }) {}
+        skipped_(skipped),
+        items_([this](YamlPlace place, RabbitmqItems::Loss loss, const std::string& text) {
+          is_harmless_ = loss == RabbitmqItems::Loss::kHarmless;
+          note(place, text);
+        }) {}
 
   void adopt(std::span<const std::string_view> own_keys) {
     const bool of_one_vhost = is_of_one_vhost(root_);
@@ -162,8 +167,10 @@ class Adoption {
       const auto is_same = [&](std::string_view key) { return same_spelling(entry.key, key); };
       const bool known = std::any_of(kExportSections.begin(), kExportSections.end(), is_same) ||
                          std::any_of(own_keys.begin(), own_keys.end(), is_same);
-      if (!known) note(entry.place, "'" + entry.key + "' has no meaning here and is left out");
-      return !known;
+      if (known) return false;
+      note(entry.place, "'" + entry.key + "' has no meaning here and is left out");
+      skip_misspelt_section(entry);
+      return true;
     });
     for (const std::string_view section : kExportSections) {
       YamlNode* list = find(root_, section);
@@ -172,11 +179,11 @@ class Adoption {
         item.foreign = true;
         if (item.kind != YamlNode::Kind::kMap) return false;
         if (of_one_vhost && section.ends_with("policies")) take(&item, "vhost");
-        return items_.adopt(section, &item) != section;
+        return adopt_item(section, &item) != section;
       });
     }
     for (YamlNode& parameter : parameters.items) {
-      const std::string_view section = items_.adopt("parameters", &parameter);
+      const std::string_view section = adopt_item("parameters", &parameter);
       if (section == RabbitmqItems::kVhostLimits) {
         put_limits(&parameter);
       } else if (section != RabbitmqItems::kLeftOut) {
@@ -192,6 +199,34 @@ class Adoption {
   }
 
  private:
+  std::string_view adopt_item(std::string_view section, YamlNode* item) {
+    is_harmless_ = false;
+    const std::string_view result = items_.adopt(section, item);
+    if (result == RabbitmqItems::kLeftOut && !is_harmless_) skip(section, item);
+    return result;
+  }
+
+  void skip(std::string_view section, YamlNode* item) {
+    if (section != "parameters") return skipped_->push_back(skipped_entry(section, *item, file_));
+    // An operator policy has lost its component by now.
+    const std::string component = text_of(item, "component", "operator_policy");
+    for (const LinkSection& link : kLinkSections) {
+      if (is_near(component, link.component)) return skip(link.key, item);
+    }
+    if (is_near(component, "operator_policy")) skip("operator_policies", item);
+  }
+
+  void skip_misspelt_section(const YamlEntry& entry) {
+    std::string_view meant = nearest_name(entry.key, kExportSections);
+    if (is_near(entry.key, "parameters")) meant = "parameters";
+    if (meant.empty()) return;
+    for (YamlNode item : entry.value.items) skip(meant, &item);
+  }
+
+  static bool is_near(std::string_view given, std::string_view known) {
+    return edit_distance(given, known, /*swap_is_one_edit=*/true) <= 2;
+  }
+
   void note(YamlPlace place, const std::string& message) {
     notices_->push_back(place_text(file_, place) + message);
   }
@@ -218,6 +253,8 @@ class Adoption {
   YamlNode* const root_;
   const std::string& file_;
   std::vector<std::string>* const notices_;
+  std::vector<SkippedEntry>* const skipped_;
+  bool is_harmless_ = false;  // what the last note about an item has said
   RabbitmqItems items_;
 };
 
@@ -479,10 +516,34 @@ bool is_rabbitmq_export(const YamlNode& root) {
   });
 }
 
+SkippedEntry skipped_entry(std::string_view section, const YamlNode& item,
+                           const std::string& file) {
+  const auto text = [&item](const char* key, const std::optional<std::string>& otherwise = {}) {
+    const YamlNode* value = value_of(item, key);
+    if (value == nullptr) return otherwise;
+    return value->kind == YamlNode::Kind::kScalar ? std::optional(value->text) : std::nullopt;
+  };
+  SkippedEntry entry{std::string(section),
+                     {text("vhost", "/"), text("name"), "", ""},
+                     place_text(file, item.place)};
+  auto& [vhost, name, destination, key] = entry.identity;
+  if (item.kind == YamlNode::Kind::kScalar) name = item.text;
+  if (section == "vhosts" || section == "users") vhost = "";
+  if (section.ends_with("permissions")) name = text("user");
+  if (section == "bindings") {
+    name = text("source");
+    destination = text("destination");
+    key = text("routing_key", "");
+  }
+  return entry;
+}
+
 void adopt_rabbitmq_definitions(YamlNode* root, const std::string& file,
                                 std::span<const std::string_view> own_keys,
-                                std::vector<std::string>* notices) {
-  Adoption(root, file, notices).adopt(own_keys);
+                                std::vector<std::string>* notices,
+                                std::vector<SkippedEntry>* skipped) {
+  std::vector<SkippedEntry> unused;
+  Adoption(root, file, notices, skipped != nullptr ? skipped : &unused).adopt(own_keys);
 }
 
 }  // namespace leveret::config

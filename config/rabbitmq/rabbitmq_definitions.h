@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/model/skipped_entry.h"
 #include "config/yaml/yaml_tree.h"
 
 // What RabbitMQ exports, with rabbitmqctl export_definitions or on its management page.
@@ -72,10 +73,14 @@ class RabbitmqItems {
   std::set<std::tuple<std::string, std::string, std::string>> left_out_;  // kind, vhost and name
 };
 
-// Turns a whole file into sections of our own configuration. Each unsupported item is skipped and
-// gets a line in *notices. Keys among `own_keys` stay as they are.
+// Describes an item of that section. `file` is its file, unless its place names another.
+SkippedEntry skipped_entry(std::string_view section, const YamlNode& item, const std::string& file);
+
+// Turns a whole file into sections of our own configuration. Each unsupported item is added to
+// *skipped, if that is given, and gets a line in *notices. Keys among `own_keys` stay as they are.
 void adopt_rabbitmq_definitions(YamlNode* root, const std::string& file,
                                 std::span<const std::string_view> own_keys,
-                                std::vector<std::string>* notices);
+                                std::vector<std::string>* notices,
+                                std::vector<SkippedEntry>* skipped = nullptr);
 
 }  // namespace leveret::config

@@ -31,13 +31,14 @@ void set_file(YamlNode* node, const std::string* file) {
   }
 }
 
-YamlNode read_definitions_file(const std::string& file, std::vector<std::string>* notices) {
+YamlNode read_definitions_file(const std::string& file, std::vector<std::string>* notices,
+                               std::vector<SkippedEntry>* skipped) {
   YamlNode root = parse_yaml(read_text_file(file), file, notices);
   if (root.kind != YamlNode::Kind::kMap) {
     throw ConfigError(place_text(file, root.place) +
                       "no definitions; expected what RabbitMQ exports, or sections such as queues");
   }
-  adopt_rabbitmq_definitions(&root, file, {}, notices);
+  adopt_rabbitmq_definitions(&root, file, {}, notices, skipped);
   list_sections(&root, file);
   set_file(&root, &file);
   return root;
@@ -71,11 +72,8 @@ std::vector<std::string> files_at(const std::filesystem::path& path) {
 }
 
 std::vector<std::string> remembered_files_at(const std::filesystem::path& path) {
-  std::istringstream names(remember_input("list " + path.string(), [&path] {
-    std::string joined;
-    for (const std::string& file : files_at(path)) joined += file + '\0';
-    return joined;
-  }));
+  std::istringstream names(
+      remember_input(list_input_key(path.string()), [&path] { return list_directory(path); }));
   std::vector<std::string> found;
   for (std::string file; std::getline(names, file, '\0');) found.push_back(file);
   return found;
@@ -136,6 +134,15 @@ void include_yaml_file(const std::string& file, YamlNode* root, std::vector<std:
 
 }  // namespace
 
+std::string list_directory(const std::string& path, const std::string& added) {
+  std::vector<std::string> files = files_at(path);
+  if (!added.empty() && !has_word(files, added))
+    files.insert(std::ranges::upper_bound(files, added), added);
+  std::string joined;
+  for (const std::string& file : files) joined += file + '\0';
+  return joined;
+}
+
 void include_yaml_files(YamlNode* root, const std::string& name, std::deque<std::string>* files,
                         std::vector<std::string>* notices) {
   const auto key = std::ranges::find_if(
@@ -155,7 +162,8 @@ void include_yaml_files(YamlNode* root, const std::string& name, std::deque<std:
 
 std::vector<std::string> include_definitions(YamlNode* root, const std::string& name,
                                              std::deque<std::string>* files,
-                                             std::vector<std::string>* notices) {
+                                             std::vector<std::string>* notices,
+                                             std::vector<SkippedEntry>* skipped) {
   const auto key =
       std::find_if(root->entries.begin(), root->entries.end(), [](const YamlEntry& entry) {
         return same_spelling(entry.key, "definitions") ||
@@ -179,7 +187,7 @@ std::vector<std::string> include_definitions(YamlNode* root, const std::string& 
               "skips " + file + "; to load a directory of YAML files, name it under `include`"));
         continue;
       }
-      YamlNode found = read_definitions_file(files->emplace_back(file), notices);
+      YamlNode found = read_definitions_file(files->emplace_back(file), notices, skipped);
       for (YamlEntry& section : found.entries) append(std::move(section), root);
     }
     if (files->size() == files_before) empty.push_back(one.path());

@@ -4,12 +4,17 @@
 #include <string>
 #include <vector>
 
+#include "config/model/skipped_entry.h"
 #include "config/yaml/yaml_tree.h"
 
 namespace leveret::config {
 
 // The ConfigurationFinding::trouble for a `definitions` directory that has nothing to load.
 inline constexpr const char* kDefinitionsEmpty = "definitions_empty";
+
+// Returns what a load records under list_input_key(), as if the directory also had the file
+// `added`.
+std::string list_directory(const std::string& path, const std::string& added = "");
 
 // Like include_definitions(), for the key `include` and Leveret's own YAML files. They may use
 // variables, and get the same checks as the main file.
@@ -27,6 +32,7 @@ void include_yaml_files(YamlNode* root, const std::string& name, std::deque<std:
 // Returns the named directories that have no .json file.
 std::vector<std::string> include_definitions(YamlNode* root, const std::string& name,
                                              std::deque<std::string>* files,
-                                             std::vector<std::string>* notices);
+                                             std::vector<std::string>* notices,
+                                             std::vector<SkippedEntry>* skipped);
 
 }  // namespace leveret::config

@@ -17,6 +17,9 @@ using InputFiles = std::map<std::string, std::string>;
 inline std::string text_input_key(const std::string& path) {
   return "text " + path;
 }
+inline std::string list_input_key(const std::string& path) {
+  return "list " + path;
+}
 std::set<std::string> paths_of(const InputFiles& files);
 
 // While this exists, remember_input() on the same thread uses and extends `files`. Inside another

@@ -77,6 +77,9 @@ class DefinitionsReader final : private DefinitionReader {
       } catch (const ConfigError& error) {
         if (!item.node().foreign) throw;
         notices_->push_back(std::string(error.what()) + "; it is left out");
+        // The first of two entries is in effect, such as one of the YAML file.
+        if (!std::exchange(is_duplicate_, false))
+          sources_.skipped.push_back(skipped_entry(section, item.node(), item.file()));
       }
     }
   }
@@ -112,6 +115,7 @@ class DefinitionsReader final : private DefinitionReader {
                       const std::string& what) {
     const auto [first, is_new] = places_.emplace(std::move(identity), item.node().place);
     if (is_new) return;
+    is_duplicate_ = item.node().foreign;
     const YamlPlace place = first->second;
     const std::string& file = place.file == nullptr ? item.file() : *place.file;
     const std::string other = ", first at " + file + ":" + std::to_string(place.line);
@@ -139,6 +143,7 @@ class DefinitionsReader final : private DefinitionReader {
   std::set<std::string> users_;
   std::set<ObjectKey> queues_;
   std::map<std::vector<std::string>, YamlPlace> places_;  // of the current section, by identity
+  bool is_duplicate_ = false;                             // why the current item has failed
   // Section and name of the items that a check has refused. A reference to one is no further error.
   std::set<std::pair<std::string_view, std::string>> invalid_;
 };
@@ -240,6 +245,8 @@ void DefinitionsReader::read_link_parameters(const LinkSection& section) {
                    std::string(section.noun) + " '" + parameter.name + "'");
     if (const std::string warning = uri_option_warning(parameter); !warning.empty())
       notices_->push_back(item.located(warning));
+    if (item.node().foreign)
+      out_.exported_parameters.insert({parameter.vhost, parameter.component, parameter.name});
     out_.parameters.push_back(std::move(parameter));
   });
 }

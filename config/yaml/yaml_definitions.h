@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "config/model/definitions.h"
+#include "config/model/skipped_entry.h"
 #include "config/yaml/yaml_reader.h"
 
 namespace leveret::config {
@@ -12,6 +13,7 @@ namespace leveret::config {
 // default user has no item. The values are valid as long as the YAML tree.
 struct DefinitionSources {
   std::vector<YamlValue> users, policies, operator_policies, exchanges, queues, bindings;
+  std::vector<SkippedEntry> skipped;
 };
 
 // Reads the sections of definitions, checks their references to each other, and fills in

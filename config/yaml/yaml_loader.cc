@@ -81,7 +81,8 @@ void note_unused_proxy(const YamlFields& top, Configuration* result) {
 // rabbitmq.conf.
 YamlNode read_document(const std::string& text, const std::string& name,
                        std::deque<std::string>* files, std::optional<RabbitmqConf>* conf,
-                       std::vector<std::string>* notices) {
+                       Configuration* result) {
+  std::vector<std::string>* notices = &result->notices;
   const std::string decoded = decode_yaml(text, name).text;
   if (is_rabbitmq_conf(decoded, name) || !rabbitmq_drop_ins(name).empty())
     return std::move(conf->emplace(parse_rabbitmq_conf(decoded, name, files, notices)).root);
@@ -92,7 +93,7 @@ YamlNode read_document(const std::string& text, const std::string& name,
     // Definitions that were written by hand do not say what they are.
     if (!name.ends_with(".json") || !has_only_definitions(root)) return root;
   }
-  adopt_rabbitmq_definitions(&root, name, yaml_keys::kTop.names(), notices);
+  adopt_rabbitmq_definitions(&root, name, yaml_keys::kTop.names(), notices, &result->skipped);
   return root;
 }
 
@@ -201,14 +202,15 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   Configuration result;
   std::deque<std::string> included;
   std::optional<RabbitmqConf> conf;
-  YamlNode root = read_document(text, name, &included, &conf, &result.notices);
+  YamlNode root = read_document(text, name, &included, &conf, &result);
   result.is_empty = conf ? !conf->loads_definitions && is_blank_configuration(text, name)
                          : root.kind == YamlNode::Kind::kNull;
   if (!result.is_empty) result.file = name;
   list_sections(&root, name);
   include_yaml_files(&root, name, &included, &result.notices);
   ConfigCheck::attempt([&] {
-    for (const std::string& empty : include_definitions(&root, name, &included, &result.notices))
+    for (const std::string& empty :
+         include_definitions(&root, name, &included, &result.notices, &result.skipped))
       result.add_finding(kDefinitionsEmpty,
                          "the definitions directory " + empty + " has no .json file");
   });
@@ -218,6 +220,7 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   result.from_rabbitmq_conf = conf.has_value();
   DefinitionSources sources;
   result.definitions = read_definitions(top, &result.notices, &sources);
+  result.skipped.insert(result.skipped.end(), sources.skipped.begin(), sources.skipped.end());
   if (const auto section = top.find("mqtt")) check_mqtt_exchange(*section, result);
   // The warnings need complete definitions.
   if (ConfigCheck::has_errors()) return result;

@@ -2,12 +2,14 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <vector>
 
 #include "config/model/definitions.h"
 #include "config/model/queue_hold.h"
+#include "config/model/skipped_entry.h"
 #include "config/model/vhost_defaults.h"
 #include "config/settings.h"
 #include "config/yaml/section_summary.h"
@@ -20,9 +22,9 @@ struct ConfigurationFinding {
   std::string text;
 };
 
-// Identifies the definitions and access settings of a cluster node's file.
+// Identifies the definitions and access settings of a file.
 struct FileIdentity {
-  std::string digest;        // see identity_of(); empty without a cluster
+  std::string digest;        // see identity_of()
   std::int64_t time_ms = 0;  // since 1970
 };
 
@@ -31,13 +33,22 @@ struct AppliedState {
   // Counts the different files that a cluster has applied. 0: release 0.3.0 or earlier has applied
   // it.
   std::int64_t version = 0;
-  FileIdentity file;  // with the time when it was first applied
+  // With the time when it was first applied. The digest is empty if no other machine has the data.
+  FileIdentity file;
   std::vector<QueueHold> holds;
   std::vector<AlternateHold> alternates;
-  // In a cluster: shovels and upstreams with passwords that this node lacks, each with the digest
-  // of its value.
+  std::optional<std::uint64_t> held_discard_bytes;  // replaces discarded.max_bytes
+  // Other arguments than those in force that the file has or had for an exchange, oldest first.
+  // Clients may declare them.
+  std::vector<ExchangeDefinition> other_exchange_arguments;
+  // Exchanges whose arguments wait for a reload; see hold_arguments_from_before_upgrade(). Without
+  // a value, release 0.4.0 or earlier has applied the file.
+  std::optional<std::vector<ExchangeDefinition>> waiting_exchanges;
+  // The skipped entries that stand for nothing that was applied; see skipped_entries.h.
+  std::vector<std::string> unmatched_entries;
+  // Shovels and upstreams whose passwords are not stored, each with the digest of its value.
   std::vector<ParameterDefinition> absent_parameters;
-  std::string http_auth_digest, oauth_digest;  // in a cluster
+  std::string http_auth_digest, oauth_digest;  // if other machines have the data
 };
 
 struct Configuration {
@@ -48,6 +59,7 @@ struct Configuration {
 
   Settings settings;
   Definitions definitions;
+  std::vector<SkippedEntry> skipped;
   // False: the file names no users, and there is one default user: guest, or the one that the
   // default_* keys of a rabbitmq.conf describe. Its password hash is empty if a rabbitmq.conf loads
   // definitions and sets no default_pass; then it is meant to exist only if it gets a password.
@@ -79,7 +91,8 @@ struct Configuration {
   // For each key of the top level, so that a reload can say what has changed.
   std::map<std::string, SectionSummary> sections;
   FileIdentity as_read;  // with the time when this process read it
-  // In a cluster: the definitions and access settings are the stored ones, not those of the file.
+  // After a change of leader or a promotion: the definitions and access settings are the stored
+  // ones, not those of the file.
   bool is_outdated = false;
   AppliedState applied;
   // What was read from the disk, for --watch-config and a node's restart. See input_files.h.

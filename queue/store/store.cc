@@ -124,19 +124,26 @@ void Store::visit_restored(StoreId id, const std::function<void(Entry&)>& visit)
   }
 }
 
-std::pair<std::uint64_t, std::uint64_t> Store::size_of_unclaimed(StoreId id) {
+Store::Unclaimed Store::look_at_unclaimed(StoreId id) {
   const Lock lock(restored_mutex_);
+  Unclaimed found;
   const auto at = recovered_.queues.find(id);
-  if (at == recovered_.queues.end()) return {};
-  std::uint64_t messages = at->second.entries.size();
-  std::uint64_t bytes = 0;
-  for (const Entry& entry : at->second.entries) bytes += entry.message->body_size();
+  if (at == recovered_.queues.end()) return found;
+  found.messages = at->second.entries.size();
+  for (const Entry& entry : at->second.entries) {
+    found.in_memory.push_back(entry.message);
+    found.body_bytes += entry.message->body_size();
+    found.stored_bytes += stored_bytes_of(*entry.message);
+    found.oldest_published_at = std::min(found.oldest_published_at, entry.published_at);
+  }
   for (const Page& page : at->second.pages) {
     if (!page.has_unread()) continue;
-    messages += page.count;
-    bytes += page.unmeasured ? page.location.total_bytes() : page.body_bytes;
+    found.messages += page.count;
+    found.body_bytes += page.unmeasured ? page.location.total_bytes() : page.body_bytes;
+    found.stored_bytes += page.location.total_bytes();
+    found.oldest_published_at = std::min(found.oldest_published_at, page.published_min);
   }
-  return {messages, bytes};
+  return found;
 }
 
 std::map<StoreId, std::size_t> Store::unclaimed() {

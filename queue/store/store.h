@@ -74,8 +74,15 @@ class Store {
   // The queues that have messages and are not taken yet, each with the x-max-priority that its
   // pages need; 0: none.
   std::map<StoreId, std::size_t> unclaimed();
-  // The messages and body bytes of such a queue. The bytes may be too high.
-  std::pair<std::uint64_t, std::uint64_t> size_of_unclaimed(StoreId id);
+  struct Unclaimed {
+    std::uint64_t messages = 0;
+    std::uint64_t body_bytes = 0;    // may be too high
+    std::uint64_t stored_bytes = 0;  // see stored_bytes_of()
+    MonotonicMs oldest_published_at = kNever;
+    std::vector<MessageRef> in_memory;  // The others are in pages.
+  };
+  // The messages of such a queue.
+  Unclaimed look_at_unclaimed(StoreId id);
   // Forgets messages of queues that nobody asked for: how many messages of how many queues. No
   // state is saved before.
   std::pair<std::uint64_t, std::uint64_t> drop_unclaimed();

@@ -1,63 +1,96 @@
 #include "server/reload/backlogs.h"
 
-#include <fmt/format.h>
+#include <algorithm>
+#include <memory>
+#include <stdexcept>
 
-#include "config/model/queue_hold.h"
 #include "server/core/control/queues/discarded_queues.h"
 #include "server/core/durability/waiting_queue_names.h"
 #include "server/core/queues/discards/discarded_format.h"
+#include "server/core/queues/inspection/browser.h"
 
 namespace leveret::server {
+namespace {
 
-std::string overflow_of(const config::QueueSettings& old, const config::QueueSettings& fresh,
-                        const Backlog& backlog) {
-  if (fresh.overflow != config::Overflow::kDropHead) return "";
-  for (const auto& [limit, amount] : {std::pair(config::kLengthLimit, backlog.messages),
-                                      std::pair(config::kBytesLimit, backlog.bytes)}) {
-    const bool is_lowered = limit.of(fresh) < limit.of(old);
-    if (std::cmp_less_equal(amount, limit.of(fresh)) ||
-        (!is_lowered && old.overflow == fresh.overflow))
-      continue;
-    const std::uint64_t excess = amount - static_cast<std::uint64_t>(limit.of(fresh));
-    return fmt::format(
-        "{} would drop {}", is_lowered ? limit.describe_change(old, fresh) : "overflow drop-head",
-        limit.setting == config::kLengthLimit.setting ? count_of_messages(excess)
-                                                      : fmt::format("{} bytes", excess));
-  }
-  return "";
+std::int64_t age_of_backlog(Loops& loops, const QueueRow& queue) try {
+  const MonotonicMs oldest = oldest_published_at(loops, queue.listed.id);
+  return oldest == queue::kNever ? 0 : loops.control().clock().now_ms() - oldest;
+} catch (const std::runtime_error&) {
+  return 0;  // The queue is gone.
 }
 
-Backlogs backlogs_of(const QueueRows& queues) {
+bool read_backlog(Loops& loops, const QueueRow& queue, const Backlog::Visit& visit,
+                  std::int64_t* bytes_left) try {
+  if (std::cmp_greater(queue.state.depth.ready_bytes, *bytes_left)) return false;
+  for (QueueBrowser browser(loops, queue.listed.id); *bytes_left > 0;) {
+    const std::vector<queue::Entry> batch = browser.next();
+    if (batch.empty()) return true;
+    for (const queue::Entry& entry : batch) {
+      *bytes_left -= static_cast<std::int64_t>(entry.message->footprint());
+      visit(*entry.message);
+    }
+  }
+  return false;
+} catch (const std::runtime_error&) {
+  // A queue that cannot be read, such as on a full disk, must not prevent a reload.
+  return false;
+}
+
+}  // namespace
+
+Backlogs backlogs_of(const QueueRows& queues, const History& history) {
+  Loops& loops = history.node().loops;
+  // For all queues together.
+  const auto bytes_left = std::make_shared<std::int64_t>(64 << 20);
   Backlogs all;
   for (const QueueRow& queue : queues) {
     const auto& depth = queue.state.depth;
-    Backlog backlog{queue.state.messages() + depth.dead + depth.waiting,
-                    queue.state.bytes() + depth.waiting_bytes, depth.consumers};
-    if (backlog.messages == 0) continue;
-    const config::QueueSettings& settings = queue.listed.settings;
-    const bool is_first_oldest =
-        !settings.max_priority && !settings.implicit_priorities && !queue.state.selection;
-    if (depth.consumers > 0 && queue.state.balance.acknowledged > backlog.messages &&
-        is_first_oldest)
-      backlog.lag_ms = depth.ready == 0 ? 0 : queue.state.head_age_ms.value_or(INT64_MAX);
-    all[{queue.vhost(), queue.name()}] = backlog;
+    const std::uint64_t messages = queue.state.messages() + depth.dead + depth.waiting;
+    if (messages == 0 && depth.consumers == 0) continue;
+    Backlog& backlog = all[{queue.vhost(), queue.name()}];
+    backlog.all = {messages, queue.state.bytes() + depth.waiting_bytes};
+    backlog.ready = depth.ready;
+    backlog.kept_dead_letters = depth.dead;
+    backlog.consumers = depth.consumers;
+    backlog.is_flowing = depth.consumers > 0 && queue.state.balance.acknowledged > messages;
+    if (messages == 0 || queue.state.stream) continue;
+    if (queue.listed.settings.holds_discards)
+      backlog.stored_bytes = stored_bytes_in(loops, queue.listed.id);
+    const double rate = depth.consumers == 0 ? 0 : history.of(queue).rate(Count::kAck, 60'000);
+    if (rate > 0)
+      backlog.drain_ms = static_cast<std::int64_t>(static_cast<double>(depth.ready) * 1000 / rate);
+    backlog.age_ms = [&loops, &queue] { return age_of_backlog(loops, queue); };
+    backlog.read = [&loops, &queue, bytes_left](const Backlog::Visit& visit) {
+      return read_backlog(loops, queue, visit, bytes_left.get());
+    };
   }
   return all;
 }
 
-Backlogs stored_backlogs(const config::StoredDefinitions& stored, RunningStore& store) {
+Backlogs stored_backlogs(const config::StoredDefinitions& stored, RunningStore& store,
+                         MonotonicMs now) {
   Backlogs all;
   for (const config::StoredQueue& queue : stored.queues) {
+    auto found = store.store().look_at_unclaimed(queue.store_id);
+    const auto [in_stream, stream_bytes] = store.streams().size_of_unclaimed(queue.store_id);
+    if (found.messages + in_stream == 0) continue;
     std::string name = queue.definition.name;
     if (name == kStoredDiscardedQueue) name = kDiscardedQueue;
-    if (is_waiting_queue(name)) name.erase(0, waiting_queue_name("").size());
-    for (const auto& [messages, bytes] : {store.store().size_of_unclaimed(queue.store_id),
-                                          store.streams().size_of_unclaimed(queue.store_id)}) {
-      if (messages == 0) continue;
-      Backlog& backlog = all[{queue.definition.vhost, name}];
-      backlog.messages += messages;
-      backlog.bytes += bytes;
+    if (is_waiting_queue(name)) {
+      all[{queue.definition.vhost, name.substr(waiting_queue_name("").size())}].all +=
+          {found.messages, found.body_bytes};
+      continue;
     }
+    Backlog& backlog = all[{queue.definition.vhost, name}];
+    backlog.all += {found.messages + in_stream, found.body_bytes + stream_bytes};
+    backlog.ready = found.messages;
+    backlog.stored_bytes = found.stored_bytes;
+    backlog.age_ms = [age = now - std::min(found.oldest_published_at, now)] { return age; };
+    if (found.in_memory.size() < found.messages) continue;
+    backlog.read = [messages = std::move(found.in_memory)](const Backlog::Visit& visit) {
+      for (const queue::MessageRef& message : messages) visit(*message);
+      return true;
+    };
   }
   return all;
 }

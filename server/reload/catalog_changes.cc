@@ -5,6 +5,7 @@
 #include <string>
 
 #include "config/model/policy.h"
+#include "config/model/setting_table.h"
 #include "config/model/vhost_limits.h"
 
 namespace leveret::server {
@@ -80,8 +81,8 @@ class PlanValues : public std::map<std::string, std::string> {
   }
   void put_table(protocol::FieldTable table) {
     for (const auto& [key, value] : table) {
-      const std::string text = is_secret(key) ? std::string(value.payload) : value.to_text();
-      emplace(key, text.empty() ? "''" : text);
+      emplace(key, is_secret(key) ? std::string(value.payload)
+                                  : config::describe_setting_value(key, value));
     }
   }
 };

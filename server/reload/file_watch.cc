@@ -3,12 +3,14 @@
 #include <array>
 #include <filesystem>
 #include <fmt/format.h>
+#include <optional>
 #include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <vector>
 
 #include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/yaml/included_definitions.h"
 #include "config/yaml/yaml_text.h"
 
 namespace leveret::server {
@@ -91,16 +93,39 @@ std::string find_edited_file(const config::Configuration& configuration) {
   return "";
 }
 
-std::string input_replaced_by(const std::string& previewed, const std::string& main_file,
-                              const config::InputFiles& inputs) {
-  namespace fs = std::filesystem;
-  std::vector<std::string> namesakes;
-  for (const std::string& path : config::paths_of(inputs)) {
-    if (inputs.contains(config::text_input_key(path)) &&
-        fs::path(path).filename() == fs::path(previewed).filename())
-      namesakes.push_back(path);
+std::string find_replaced_mount(const config::Configuration& configuration) {
+  for (const std::string& path : config::paths_of(configuration.inputs)) {
+    struct stat status {};
+    // A pipe or a descriptor of a deleted file has no links either, but is no mount.
+    if (::lstat(path.c_str(), &status) == 0 && S_ISREG(status.st_mode) && status.st_nlink == 0)
+      return path;
   }
-  return config::text_input_key(namesakes.size() == 1 ? namesakes.front() : main_file);
+  return "";
+}
+
+config::InputFiles inputs_with_preview(const std::string& previewed, const std::string& text,
+                                       const std::string& main_file,
+                                       const config::InputFiles& last) {
+  namespace fs = std::filesystem;
+  const fs::path name = fs::path(previewed).filename();
+  std::vector<fs::path> namesakes;
+  std::optional<std::string> directory;
+  for (const std::string& path : config::paths_of(last)) {
+    if (last.contains(config::text_input_key(path))) {
+      if (fs::path(path).filename() == name) namesakes.emplace_back(path);
+    } else if (last.contains(config::list_input_key(path)) &&
+               (fs::path(path) / "").lexically_normal().parent_path().filename() ==
+                   fs::path(previewed).parent_path().filename()) {
+      directory = path;
+    }
+  }
+  if (namesakes.size() == 1) return {{config::text_input_key(namesakes.front()), text}};
+  // The main file may lie in a directory that it includes.
+  if (!directory || name == fs::path(main_file).filename())
+    return {{config::text_input_key(main_file), text}};
+  const std::string added = (fs::path(*directory) / name).string();
+  return {{config::text_input_key(added), text},
+          {config::list_input_key(*directory), config::list_directory(*directory, added)}};
 }
 
 }  // namespace leveret::server

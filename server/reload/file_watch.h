@@ -43,9 +43,14 @@ class FileWatch {
 // Returns a file of the configuration whose text has changed since it was read. Empty: there is
 // none.
 std::string find_edited_file(const config::Configuration& configuration);
-// Returns the key of the input that a previewed file stands for: the only included file with its
-// name, or else the main file.
-std::string input_replaced_by(const std::string& previewed, const std::string& main_file,
-                              const config::InputFiles& inputs);
+// Returns a file of the configuration that is mounted by itself, and that has been replaced on the
+// host. The broker can then only read its old contents. Empty: there is none.
+std::string find_replaced_mount(const config::Configuration& configuration);
+// Returns the inputs with which a load sees `text` in place of a file. That is the only included
+// file with the name of `previewed`, a new file in the included directory with the name of its
+// directory, or else the main file. `last`: the inputs of the last load.
+config::InputFiles inputs_with_preview(const std::string& previewed, const std::string& text,
+                                       const std::string& main_file,
+                                       const config::InputFiles& last);
 
 }  // namespace leveret::server

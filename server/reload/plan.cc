@@ -2,26 +2,27 @@
 
 #include <algorithm>
 #include <fmt/format.h>
-#include <map>
 #include <set>
 #include <utility>
 
+#include "config/metadata/remembered_row.h"
+#include "config/skipped_entries.h"
+#include "server/core/control/loading/file_arguments.h"
 #include "server/core/control/loading/rows.h"
 #include "server/management/api/definitions/shapes.h"
-#include "server/reload/planned_state.h"
 
 namespace leveret::server {
 
 namespace {
 
-class Planner {
+// Holds back the changes that no consent can apply.
+class Conflicts {
  public:
-  Planner(const Control& control, const config::Configuration& last, const Backlogs& backlogs,
-          Consent consent, FilePlan& plan)
-      : control_(control), last_(last), backlogs_(backlogs), consent_(consent), plan_(plan) {}
+  Conflicts(const Control& control, const config::Configuration& last, FilePlan& plan)
+      : control_(control), last_(last), plan_(plan) {}
 
   // An exchange that keeps its old type also keeps its old bindings, and so do the routes to it.
-  void hold_conflicts() {
+  void hold() {
     std::vector<Drift> drifts;
     for (std::size_t at = 0; find_some_drift(control_, plan_.objects, &at, &drifts);) {
     }
@@ -37,8 +38,7 @@ class Planner {
     std::set<std::string> full_vhosts;
     const auto refusals = predict_refusals(control_, plan_.objects, plan_.policies);
     if (frozen_.empty() && refusals.empty()) return;
-    const auto removed =
-        PlannedState(control_, plan_.objects, plan_.policies, plan_.policies).removed_bindings();
+    const RemovedBindings removed = removed_bindings(control_, plan_);
     for (const PredictedRefusal& it : refusals) {
       plan_.held.push_back({"vhost", it.vhost, it.vhost, it.text, "", true});
       if (it.router.empty()) full_vhosts.insert(it.vhost);
@@ -47,74 +47,16 @@ class Planner {
     const std::set<PlanName> sources = hold_new_bindings(full_vhosts);
     for (const auto& [source, bindings] : removed) {
       if (!sources.contains(source)) continue;
-      for (const exchange::Binding& it : bindings)
-        keep_binding(source.first, it, "its replacement cannot be applied");
-    }
-  }
-
-  void hold_queues(const Policies& before) {
-    const PlannedState state(control_, plan_.objects, plan_.policies, before);
-    std::set<PlanName> queues;
-    arrivals_ = state.expected_arrivals(backlogs_);
-    for (const auto& [queue, backlog] : arrivals_) queues.insert(queue);
-    for (const auto& [queue, backlog] : backlogs_) queues.insert(queue);
-    for (const config::QueueDefinition& queue : plan_.objects.queues)
-      queues.insert({queue.vhost, queue.name});
-    for (const PlanName& queue : queues) review_queue(state, before, queue);
-    plan_.policies.set_holds(plan_.configuration.applied.holds);
-    for (config::QueueDefinition& queue : plan_.objects.queues) {
-      if (plan_.policies.holds().contains({queue.vhost, queue.name}) &&
-          has_new_arguments(control_, queue))
-        queue.arguments = control_.vhosts.find(queue.vhost)->queues.at(queue.name).arguments;
-    }
-  }
-
-  void hold_routes_of_waiting_messages(const Policies& before) {
-    const PlannedState state(control_, plan_.objects, plan_.policies, before);
-    // SIGHUP removes the bindings that have just left the file.
-    std::map<std::string, BindingSet> settled;
-    if (consent_ == Consent::kPolicies) {
-      for (const auto& it : last_.definitions.bindings) settled[it.vhost].insert(to_binding(it));
-    }
-    for (const auto& [queue, backlog] : backlogs_) {
-      const PlannedState::Onward& onward = state.onward_from(queue, backlog);
-      const std::string reason = fmt::format("{} of queue '{}' may need it",
-                                             count_of_messages(backlog.messages), queue.second);
-      for (const exchange::Binding& binding : onward.removed) {
-        if (settled[queue.first].insert(binding).second) keep_binding(queue.first, binding, reason);
+      for (const exchange::Binding& it : bindings) {
+        keep_binding(source.first, it, &plan_);
+        plan_.held.push_back({"exchange", source.first, it.source,
+                              "removal of the " + describe_definition(source.first, it),
+                              "its replacement cannot be applied"});
       }
-      for (const config::AlternateHold& hold : onward.removed_alternates)
-        keep_alternate(hold, reason);
     }
-    plan_.policies.set_held_alternates(plan_.configuration.applied.alternates);
   }
 
  private:
-  void keep_alternate(const config::AlternateHold& hold, const std::string& reason) {
-    const auto is_same = [&hold](const config::AlternateHold& it) {
-      return it.vhost == hold.vhost && it.exchange == hold.exchange;
-    };
-    auto& kept = plan_.configuration.applied.alternates;
-    if (std::ranges::any_of(kept, is_same) ||
-        (consent_ == Consent::kPolicies && std::ranges::none_of(last_.applied.alternates, is_same)))
-      return;
-    kept.push_back(hold);
-    plan_.held.push_back({"exchange", hold.vhost, hold.exchange,
-                          "removal of the alternate of " +
-                              describe_definition("exchange", hold.vhost, hold.exchange),
-                          reason});
-  }
-
-  void keep_binding(const std::string& vhost, const exchange::Binding& it,
-                    const std::string& reason) {
-    using enum config::DestinationKind;
-    plan_.objects.bindings.push_back({vhost, it.source, it.destination,
-                                      it.to_exchange ? kExchange : kQueue, it.routing_key,
-                                      it.arguments});
-    plan_.held.push_back(
-        {"exchange", vhost, it.source, "removal of the " + describe_definition(vhost, it), reason});
-  }
-
   // Returns the exchanges that must keep their old bindings.
   std::set<PlanName> hold_new_bindings(const std::set<std::string>& full_vhosts) {
     std::set<PlanName> sources = frozen_;
@@ -143,82 +85,74 @@ class Planner {
     return sources;
   }
 
-  // Says how the change endangers the queue's messages. Empty: it does not.
-  std::string danger_of(const PlannedState& state, const PlanName& queue,
-                        const config::QueueSettings& old,
-                        const config::QueueSettings& fresh) const {
-    if (!config::is_tighter(old, fresh)) return "";
-    const bool loses_route = state.loses_dead_letter_route(queue.first, old, fresh);
-    if (loses_route && frozen_.contains({queue.first, fresh.dead_letter_exchange.value_or("")}))
-      return "its new dead-letter exchange cannot be applied";
-    if (arrivals_.contains(queue) && !state.keeps_dead_letters(queue.first, fresh)) {
-      Backlog all = arrivals_.at(queue);
-      if (backlogs_.contains(queue)) all.add(backlogs_.at(queue));
-      if (const std::string text = overflow_of(old, fresh, all); !text.empty())
-        return text + ", counting those that wait for a TTL or a delay";
-    }
-    if (!backlogs_.contains(queue)) return "";
-    const Backlog& backlog = backlogs_.at(queue);
-    const std::string messages = count_of_messages(backlog.messages);
-    const auto is_lowered = [&](const config::QueueLimit& it) { return it.of(fresh) < it.of(old); };
-    const auto shortens = [&](const config::QueueLimit& it) {
-      return it.describe_change(old, fresh) + " would shorten the life of " + messages;
-    };
-    if (loses_route && may_expire(fresh, backlog))
-      return messages + " would lose the dead-letter route";
-    if (old.keeps_dead_letters() && !fresh.keeps_dead_letters())
-      return messages + " would lose at-least-once dead-lettering";
-    if (is_lowered(config::kExpiresLimit) && backlog.consumers == 0)
-      return shortens(config::kExpiresLimit);
-    for (const config::QueueLimit& limit : {config::kAgeLimit, config::kKeyTtlLimit}) {
-      if (is_lowered(limit)) return shortens(limit);
-    }
-    if (state.keeps_dead_letters(queue.first, fresh)) return "";
-    // Consumers that keep up take each message long before it would expire.
-    constexpr std::int64_t kTtlMargin = 10;
-    if (is_lowered(config::kMessageTtlLimit) &&
-        backlog.lag_ms >= *fresh.message_ttl_ms / kTtlMargin)
-      return shortens(config::kMessageTtlLimit);
-    return overflow_of(old, fresh, backlog);
-  }
-
-  void review_queue(const PlannedState& state, const Policies& before, const PlanName& queue) {
-    Vhost* vhost = control_.vhosts.find(queue.first);
-    const QueueRecord* record = vhost == nullptr ? nullptr : vhost->find_queue(queue.second);
-    if (record == nullptr) return;
-    const auto under = [&](const Policies& policies) {
-      return policies.in_force(*vhost, queue.second, *record->from_arguments).settings;
-    };
-    const auto earlier = before.holds().find(queue);
-    const bool is_held = earlier != before.holds().end();
-    const config::QueueSettings fresh = *state.settings_of(queue);
-    const config::QueueSettings with_old_arguments = under(plan_.policies);
-    const config::QueueSettings old =
-        consent_ == Consent::kPolicies && !is_held ? with_old_arguments : under(before);
-    std::string reason = danger_of(state, queue, old, fresh);
-    const bool waits = (is_held ? earlier->second.waits_for_reload : last_.applied.version == 0) &&
-                       config::is_tighter(with_old_arguments, fresh);
-    if (reason.empty() && !waits) return;
-    auto hold = config::QueueHold::between(
-        with_old_arguments, config::loosened(reason.empty() ? with_old_arguments : old, fresh));
-    std::tie(hold.vhost, hold.name) = queue;
-    hold.waits_for_reload = waits;
-    plan_.configuration.applied.holds.push_back(std::move(hold));
-    if (waits)
-      reason = describe_table_change(record->arguments, state.declared(queue)->arguments) +
-               " was not in effect before the upgrade, and only a reload applies it";
-    plan_.held.push_back({"queue", queue.first, queue.second,
-                          describe_definition("queue", queue.first, queue.second), reason});
-  }
-
   const Control& control_;
   const config::Configuration& last_;
-  const Backlogs& backlogs_;
-  const Consent consent_;
   FilePlan& plan_;
-  Backlogs arrivals_;          // see PlannedState::expected_arrivals()
   std::set<PlanName> frozen_;  // exchanges whose bindings stay as they are
 };
+
+config::BindingDefinition definition_of_binding(const std::string& vhost,
+                                                const exchange::Binding& it) {
+  using enum config::DestinationKind;
+  return {vhost,          it.source,   it.destination, it.to_exchange ? kExchange : kQueue,
+          it.routing_key, it.arguments};
+}
+
+// The exchanges, queues and bindings that the file has applied. At a start, `last` has only those
+// that are not durable.
+config::Definitions applied_objects(const Control& control, const config::Definitions& last) {
+  config::Definitions all;
+  all.exchanges = last.exchanges;
+  all.queues = last.queues;
+  for (const auto& [vhost_name, vhost] : control.vhosts.all()) {
+    for (const auto& [name, it] : vhost->exchanges) {
+      if (it.origin == config::Origin::kConfiguration)
+        all.exchanges.push_back(to_definition(*vhost, it));
+    }
+    for (const auto& [name, it] : vhost->queues) {
+      if (it.origin == config::Origin::kConfiguration && is_routable(name, it))
+        all.queues.push_back(to_definition(*vhost, name, it));
+    }
+    for (const exchange::Binding& it : vhost->file_bindings) {
+      if (vhost->routes.contains(it)) all.bindings.push_back(definition_of_binding(vhost_name, it));
+    }
+  }
+  for (const LeftObject& it : find_left_objects(control, {})) {
+    if (it.binding) all.bindings.push_back(definition_of_binding(it.vhost, *it.binding));
+  }
+  if (!control.turn.started())
+    all.bindings.insert(all.bindings.end(), last.bindings.begin(), last.bindings.end());
+  return all;
+}
+
+void keep_skipped_objects(const Control& control, const config::Configuration& last,
+                          config::Configuration* fresh) {
+  config::keep_last_versions(applied_objects(control, last.definitions),
+                             last.applied.unmatched_entries, fresh);
+  // What an operator has deleted since cannot be kept.
+  config::Definitions& file = fresh->definitions;
+  const config::Keyed<config::VhostDefinition> vhosts = config::catalog_of(file).vhosts;
+  const auto lacks_vhost = [&](const auto& it) {
+    return !vhosts.contains({it.vhost}) && control.vhosts.find(it.vhost) == nullptr;
+  };
+  std::erase_if(file.exchanges, lacks_vhost);
+  std::erase_if(file.queues, lacks_vhost);
+  std::set<PlanName> exchanges, queues;
+  for (const auto& it : file.exchanges) exchanges.insert({it.vhost, it.name});
+  for (const auto& it : file.queues) queues.insert({it.vhost, it.name});
+  const auto exists = [&](const std::string& vhost_name, const std::string& name, bool is_queue) {
+    const Vhost* vhost = control.vhosts.find(vhost_name);
+    return (is_queue ? queues : exchanges).contains({vhost_name, name}) ||
+           (!is_queue && name.starts_with("amq.")) ||
+           (vhost != nullptr &&
+            (is_queue ? vhost->queues.contains(name) : vhost->exchanges.contains(name)));
+  };
+  std::erase_if(file.bindings, [&](const config::BindingDefinition& it) {
+    return lacks_vhost(it) || !exists(it.vhost, it.source, false) ||
+           !exists(it.vhost, it.destination,
+                   it.destination_kind == config::DestinationKind::kQueue);
+  });
+}
 
 // A client and the file may give the same value different types, which would make two bindings.
 void match_existing_bindings(const Control& control, config::Definitions* file) {
@@ -239,64 +173,105 @@ void set_applied_version(const config::AppliedState& last, std::int64_t now_ms,
                          config::Configuration* fresh) {
   fresh->applied.holds.clear();
   fresh->applied.alternates.clear();
+  fresh->applied.held_discard_bytes.reset();
+  fresh->applied.waiting_exchanges.emplace();
   if (fresh->is_outdated) return;
-  const bool is_new = last.version == 0 || last.file.digest != fresh->as_read.digest;
+  const std::string digest = config::is_replicated(*fresh) ? fresh->as_read.digest : "";
+  const bool is_new = last.version == 0 || last.file.digest != digest;
   fresh->applied.version = last.version + (is_new ? 1 : 0);
-  fresh->applied.file = {fresh->as_read.digest, is_new ? now_ms : last.file.time_ms};
+  fresh->applied.file = {digest, is_new ? now_ms : last.file.time_ms};
+}
+
+bool lacks_file(const config::Configuration& configuration) {
+  return configuration.is_empty && !configuration.forgets_last;
 }
 
 }  // namespace
 
 FilePlan plan_file(const Control& control, const config::Configuration& last,
-                   const config::Catalog& made, config::Configuration fresh,
-                   const Backlogs& backlogs, Consent consent) {
+                   const config::Catalog& made, config::Configuration fresh) {
   match_existing_bindings(control, &fresh.definitions);
+  if (!fresh.skipped.empty()) keep_skipped_objects(control, last, &fresh);
+  config::report_skipped_entries(&fresh);
   set_applied_version(last.applied, control.loop.clock().wall_ms(), &fresh);
+  fresh.applied.other_exchange_arguments =
+      other_exchange_arguments(control, last.applied, fresh.definitions);
   const config::Catalog last_file = config::catalog_of(last.definitions);
   const config::Catalog file = config::catalog_of(fresh.definitions);
   FilePlan plan;
-  plan.consent = consent;
   plan.made = config::left_by_file(last_file, file, made);
   plan.in_force = config::merged(file, plan.made);
-  // A vhost stays when it leaves the file.
-  for (const auto& [name, vhost] : control.vhosts.all()) {
-    if (!plan.in_force.vhosts.contains({name})) plan.in_force.vhosts.put(vhost->definition);
+  plan.before = config::merged(last_file, made);
+  for (config::Catalog* catalog : {&plan.before, &plan.in_force}) {
+    // A vhost stays when it leaves the file.
+    for (const auto& [name, vhost] : control.vhosts.all()) {
+      if (!catalog->vhosts.contains({name})) catalog->vhosts.put(vhost->definition);
+    }
+    catalog->drop_orphans();
   }
-  plan.in_force.drop_orphans();
-  plan.policies = Policies(plan.in_force, fresh.settings);
+  plan.policies_before = Policies(plan.before, last, control.store_time_shift);
+  plan.policies = Policies(plan.in_force, fresh, control.store_time_shift);
+  if (!lacks_file(fresh)) plan.left = find_left_objects(control, fresh.definitions);
   plan.objects = fresh.definitions;
   plan.configuration = std::move(fresh);
-
-  Planner planner(control, last, backlogs, consent, plan);
-  planner.hold_conflicts();
-  if (consent == Consent::kAll) return plan;
-  Policies before(config::merged(last_file, made), last.settings);
-  before.set_holds(last.applied.holds);
-  before.set_held_alternates(last.applied.alternates);
-  planner.hold_queues(before);
-  // Without a file, no binding is removed.
-  if (!plan.configuration.is_empty || plan.configuration.forgets_last)
-    planner.hold_routes_of_waiting_messages(before);
+  Conflicts(control, last, plan).hold();
   return plan;
 }
 
-void suspend_stored_limits(Control& control, const config::StoredDefinitions& stored,
-                           const config::Configuration& last, const config::Configuration& fresh) {
-  std::vector<config::QueueHold> holds;
-  const auto suspend = [&holds](const auto& queue) {
-    holds.push_back(config::QueueHold::without_limits());
-    holds.back().vhost = queue.vhost;
-    holds.back().name = queue.name;
-  };
-  std::ranges::for_each(last.applied.holds, suspend);
-  std::map<PlanName, std::string_view> arguments;
-  for (const auto& it : fresh.definitions.queues) arguments[{it.vhost, it.name}] = it.arguments;
-  for (const config::StoredQueue& queue : stored.queues) {
-    const auto at = arguments.find({queue.definition.vhost, queue.definition.name});
-    if (at != arguments.end() && at->second != queue.definition.arguments)
-      suspend(queue.definition);
+RemovedBindings removed_bindings(const Control& control, const FilePlan& plan) {
+  RemovedBindings removed;
+  if (lacks_file(plan.configuration)) return removed;
+  std::map<std::string_view, BindingSet> named;
+  for (const auto& it : plan.objects.bindings) named[it.vhost].insert(to_binding(it));
+  for (const auto& [name, vhost] : control.vhosts.all()) {
+    for (const exchange::Binding& binding : vhost->file_bindings) {
+      if (!named[name].contains(binding) && vhost->routes.contains(binding))
+        removed[{name, binding.source}].push_back(binding);
+    }
   }
-  control.policies.set_holds(holds);
+  return removed;
+}
+
+void keep_binding(const std::string& vhost, const exchange::Binding& binding, FilePlan* plan) {
+  plan->objects.bindings.push_back(definition_of_binding(vhost, binding));
+}
+
+PlannedQueues::PlannedQueues(const Control& control, const FilePlan& plan)
+    : control_(control), plan_(plan) {
+  for (const auto& it : plan.objects.queues) declared_[{it.vhost, it.name}] = &it;
+}
+
+const QueueRecord* PlannedQueues::record(const PlanName& queue) const {
+  Vhost* vhost = control_.vhosts.find(queue.first);
+  return vhost == nullptr ? nullptr : vhost->find_queue(queue.second);
+}
+
+const config::QueueDefinition* PlannedQueues::declared(const PlanName& queue) const {
+  const auto at = declared_.find(queue);
+  return at == declared_.end() ? nullptr : at->second;
+}
+
+std::optional<config::EffectiveQueue> PlannedQueues::before(const PlanName& queue) const {
+  if (record(queue) == nullptr) return std::nullopt;
+  return plan_.policies_before.in_force(*control_.vhosts.find(queue.first), queue.second,
+                                        *record(queue)->from_arguments);
+}
+
+std::optional<config::EffectiveQueue> PlannedQueues::after(const PlanName& queue) const {
+  const Vhost* vhost = control_.vhosts.find(queue.first);
+  if (vhost == nullptr || (record(queue) == nullptr && declared(queue) == nullptr))
+    return std::nullopt;
+  return plan_.policies.in_force(*vhost, queue.second, arguments_after(queue));
+}
+
+config::QueueSettings PlannedQueues::arguments_after(const PlanName& queue) const {
+  const Vhost& vhost = *control_.vhosts.find(queue.first);
+  const QueueRecord* existing = record(queue);
+  const config::QueueDefinition* wanted = declared(queue);
+  if (existing == nullptr) return settings_from_file(vhost, QueueRecord(), *wanted);
+  return wanted != nullptr && has_new_arguments(control_, *wanted)
+             ? settings_from_file(vhost, *existing, *wanted)
+             : *existing->from_arguments;
 }
 
 }  // namespace leveret::server

@@ -1,40 +1,58 @@
 #pragma once
 
-#include <cstdint>
+#include <map>
+#include <optional>
 #include <vector>
 
-#include "server/core/control/loading/file_drift.h"
+#include "server/core/control/loading/left_objects.h"
 #include "server/reload/backlogs.h"
 
 namespace leveret::server {
 
-// Which changes may drop messages. The others are held back if they would.
-enum class Consent : std::uint8_t {
-  kNone,      // a start, a new leader, and the watch
-  kPolicies,  // SIGHUP: policies and bindings, unless they are held back already
-  kAll,       // --allow-loss, and the reload command, which refuses losses as a whole
-};
-
 // How the broker gets from its last configuration to a new one. Every way in makes this plan, and
-// Broker::follow() applies it.
+// Broker::follow() applies it; see planner.h.
 struct FilePlan {
-  config::Configuration configuration;  // with its version and the holds of queues
+  config::Configuration configuration;  // with its version and its holds
   config::Definitions objects;          // its definitions, without the changes that are held back
   config::Catalog made;                 // what stays of the definitions made at run time
   config::Catalog in_force;
   Policies policies;
+  config::Catalog before;  // what is in force until then
+  Policies policies_before;
   std::vector<HeldChange> held;
-  Consent consent = Consent::kNone;
+  std::vector<LeftObject> left;
+  bool allows_loss = false;
 };
 
-// Changes nothing. For the control loop, which need not be running.
+// Plans the whole file, apart from what cannot be applied. Changes nothing. The functions of this
+// header are for the control loop, which need not be running.
 FilePlan plan_file(const Control& control, const config::Configuration& last,
-                   const config::Catalog& made, config::Configuration fresh,
-                   const Backlogs& backlogs, Consent consent);
+                   const config::Catalog& made, config::Configuration fresh);
 
-// At a start, before the stored queues are loaded: takes the limits from those whose stored
-// arguments may not be in effect, until the plan is applied.
-void suspend_stored_limits(Control& control, const config::StoredDefinitions& stored,
-                           const config::Configuration& last, const config::Configuration& fresh);
+// The bindings that have left the file, and that would be removed, by their sources.
+using RemovedBindings = std::map<PlanName, std::vector<exchange::Binding>>;
+RemovedBindings removed_bindings(const Control& control, const FilePlan& plan);
+// Keeps one of those.
+void keep_binding(const std::string& vhost, const exchange::Binding& binding, FilePlan* plan);
+
+// The settings of queues before and after a plan. The arguments must outlive it.
+class PlannedQueues {
+ public:
+  PlannedQueues(const Control& control, const FilePlan& plan);
+
+  // Null: the broker, or the file, does not have that queue.
+  const QueueRecord* record(const PlanName& queue) const;
+  const config::QueueDefinition* declared(const PlanName& queue) const;
+  // Empty: the queue does not exist, or would not.
+  std::optional<config::EffectiveQueue> before(const PlanName& queue) const;
+  std::optional<config::EffectiveQueue> after(const PlanName& queue) const;
+  // What QueueRecord::from_arguments would be. REQUIRES: the queue would exist.
+  config::QueueSettings arguments_after(const PlanName& queue) const;
+
+ private:
+  const Control& control_;
+  const FilePlan& plan_;
+  std::map<PlanName, const config::QueueDefinition*> declared_;
+};
 
 }  // namespace leveret::server

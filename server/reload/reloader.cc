@@ -1,14 +1,14 @@
 #include "server/reload/reloader.h"
 
-#include <array>
+#include <algorithm>
 #include <spdlog/spdlog.h>
 #include <utility>
 
 #include "config/carry_over.h"
 #include "config/metadata/remembered_row.h"
 #include "config/restart_only.h"
-#include "protocol/base/words.h"
 #include "server/core/control/loading/file_drift.h"
+#include "server/management/ui/texts.h"
 #include "server/reload/plan_report.h"
 #include "server/reload/setting_changes.h"
 #include "server/runtime/loop/call.h"
@@ -30,7 +30,6 @@ std::string digest_of_definitions(const config::Configuration& configuration) {
   return text;
 }
 
-constexpr const char* kPartlyApplied = "some changes are held back";
 // Loading errors and warnings may quote a secret file or a variable.
 constexpr const char* kHiddenLoadError =
     "the configuration cannot be loaded; run `leveretctl reload --dry-run` on that node to see why";
@@ -40,21 +39,6 @@ std::string first_reload_error(const ReloadReport& report) {
     if (item.action == "error") return item.text;
   }
   return "";
-}
-
-void log_applied_plan(const ReloadReport& report) {
-  for (const auto& [action, text] : report.items) {
-    if (action == "error") {
-      spdlog::error("reload: {}", text);
-    } else if (action == "restart") {
-      spdlog::warn("{} has changed in {}, which takes effect with the next start", text,
-                   report.file);
-    } else if (has_word(std::array{"drop", "dead-letter", "keep", "warning"}, action)) {
-      spdlog::warn("reload: {}: {}", action, text);
-    }
-  }
-  spdlog::info("configuration reloaded from {}",
-               report.file.empty() ? "enabled_plugins" : report.file);
 }
 
 // An exception must not leave a task of an event loop, so it is thrown again on the calling thread.
@@ -140,6 +124,7 @@ void Reloader::stop() {
 
 ReloadStatus Reloader::status() const {
   ReloadStatus now = *status_.get();
+  now.replaced_file = find_replaced_mount(*file_.get());
   if (!source_.is_watched && now.failure.empty()) now.edited_file = find_edited_file(*file_.get());
   return now;
 }
@@ -155,12 +140,12 @@ void Reloader::take_signal() {
   if (signal_waits_.exchange(true)) return;
   worker_.post([this] {
     signal_waits_ = false;
-    reload_here({.mode = ReloadRequest::Mode::kSignal, .allows_loss = true});
+    reload_here({.mode = ReloadRequest::Mode::kSignal});
   });
 }
 
 ReloadReport Reloader::reload_here(const ReloadRequest& request) {
-  // Scripts for logrotate call `systemctl reload`.
+  // Older scripts for logrotate call `systemctl reload`.
   if (request.mode == ReloadRequest::Mode::kApply || request.mode == ReloadRequest::Mode::kCheck)
     reopen_log();
   const Lock lock(mutex_);
@@ -183,7 +168,7 @@ Reloader::Candidate Reloader::read(const ReloadRequest& request) const {
   Candidate fresh;
   config::InputFiles inputs;
   if (request.text)
-    inputs[input_replaced_by(request.text_name, source_.file, running_.inputs)] = *request.text;
+    inputs = inputs_with_preview(request.text_name, *request.text, source_.file, running_.inputs);
   try {
     const std::int64_t now_ms = process_.loop.clock().wall_ms();
     {
@@ -194,8 +179,8 @@ Reloader::Candidate Reloader::read(const ReloadRequest& request) const {
     }
     fresh.file.as_read = config::identity_of(fresh.file, now_ms);
     fresh.file.forgets_last = fresh.file.allows_loss = false;
-    // Neither a new secret or comment, nor the signal of logrotate, makes a file newer than the
-    // cluster's configuration. A signal to all nodes does.
+    // Neither a new secret or comment, nor a SIGHUP from logrotate, makes a file newer than the
+    // applied configuration. A signal to all nodes does.
     const bool is_watch = request.mode == ReloadRequest::Mode::kWatch;
     const bool is_same = (is_watch || request.mode == ReloadRequest::Mode::kSignal) &&
                          fresh.file.as_read.digest == running_.as_read.digest;
@@ -205,13 +190,16 @@ Reloader::Candidate Reloader::read(const ReloadRequest& request) const {
     fresh.error = error.what();
   }
   fresh.file.inputs = fresh.configuration.inputs = std::move(inputs);
+  if (const std::string stale = find_replaced_mount(fresh.file); !stale.empty())
+    fresh.configuration.notices.push_back(
+        format_text("attention.file_replaced", {{"name", stale}}));
   return fresh;
 }
 
 void Reloader::complete(bool keeps_applied, Candidate* fresh) const {
   fresh->configuration = fresh->file;
   if (keeps_applied) {
-    config::keep_cluster_configuration(running_, &fresh->configuration);
+    config::keep_applied_configuration(running_, &fresh->configuration);
   } else if (!fresh->file.forgets_last) {
     config::carry_over_at_reload(running_, &fresh->configuration);
   }
@@ -246,7 +234,9 @@ ReloadReport Reloader::run(const ReloadRequest& request, const Candidate& fresh,
   if (counts) note_result(report);
   if (report.result == "applied") {
     for (const std::string& notice : configuration.notices) spdlog::warn("{}", notice);
-    log_applied_plan(report);
+    log_plan("reload", report);
+    spdlog::info("configuration reloaded from {}",
+                 report.file.empty() ? "enabled_plugins" : report.file);
   } else if (counts && logs_refusal) {
     spdlog::error("configuration not reloaded, the old one stays: {}",
                   fresh.credentials ? first_reload_error(report) : fresh.error);
@@ -268,13 +258,12 @@ void Reloader::plan_and_apply(const ReloadRequest& request, const Candidate& fre
       call_on(process_.loop,
               [&](Loop&) { process_.sockets.plan(fresh.configuration.settings, report); });
   }
-  const Consent consent = request.mode == kSignal            ? Consent::kPolicies
-                          : is_atomic || request.allows_loss ? Consent::kAll
-                                                             : Consent::kNone;
-  std::optional<QueueRows> queues;
-  if (broker_ != nullptr) queues.emplace(broker_->context(), Selection());
-  const FilePlan plan = make_plan(fresh.configuration, queues ? &*queues : nullptr, consent);
-  if (queues) report_plan(broker_->context(), broker_->shovels(), plan, *queues, report);
+  const FilePlan plan =
+      make_plan(fresh.configuration,
+                {.allows_loss = request.allows_loss,
+                 .is_command = is_atomic,
+                 .applies_policies = request.mode == kSignal && !has_refused_loss_},
+                report);
   for (const HeldChange& held : plan.held) {
     if (is_atomic && held.is_conflict) {
       report->fail(held.text());
@@ -283,24 +272,20 @@ void Reloader::plan_and_apply(const ReloadRequest& request, const Candidate& fre
     }
   }
   if (is_atomic) require_consent(request, report);
+  has_refused_loss_ |= request.follows_refused_loss ||
+                       (request.mode != kDryRun && report->is_refused() && report->lost > 0);
   if (!report->is_refused() && request.mode != kDryRun && request.mode != kCheck)
     apply(fresh, plan, is_atomic, report);
   if (request.mode == kWatch && !plan.held.empty()) report->add("error", kPartlyApplied);
 }
 
-FilePlan Reloader::make_plan(const config::Configuration& fresh, const QueueRows* queues,
-                             Consent consent) const {
+FilePlan Reloader::make_plan(const config::Configuration& fresh, const PlanTerms& terms,
+                             ReloadReport* report) const {
+  if (broker_ != nullptr)
+    return plan_reload(broker_->context(), broker_->history(), broker_->shovels(), running_, fresh,
+                       terms, report);
   FilePlan plan;
-  if (broker_ == nullptr) {
-    plan.configuration = fresh;
-    return plan;
-  }
-  const Backlogs backlogs = backlogs_of(*queues);
-  const auto made = broker_->context().registry.made();
-  const config::Configuration* last = &running_;
-  call_on(broker_->loops().control(), [&](Loop& loop) {
-    plan = plan_file(loop.part<Control>(), *last, *made, fresh, backlogs, consent);
-  });
+  plan.configuration = fresh;
   return plan;
 }
 
@@ -331,6 +316,8 @@ void Reloader::apply(const Candidate& fresh, const FilePlan& plan, bool is_atomi
     }
   }
   report->result = "applied";
+  // The refused change is now applied, held back, or gone.
+  has_refused_loss_ = false;
 }
 
 void Reloader::install(const Candidate& fresh, const FilePlan& plan, bool is_atomic) {
@@ -355,11 +342,9 @@ void Reloader::restore(const Candidate& old, const config::Catalog& made) {
       spdlog::error("the previous listeners cannot be restored: {}", error.what());
     }
   });
-  std::optional<QueueRows> queues;
-  if (broker_ != nullptr) queues.emplace(broker_->context(), Selection());
   // The queues that were held back must stay so.
   running_ = old.configuration;
-  FilePlan plan = make_plan(old.configuration, queues ? &*queues : nullptr, Consent::kNone);
+  FilePlan plan = make_plan(old.configuration, {}, nullptr);
   plan.made = made;
   install(old, plan, /*is_atomic=*/false);
 }
@@ -377,7 +362,7 @@ void Reloader::note_result(const ReloadReport& report) {
 void Reloader::poll_later() {
   constexpr MonotonicMs kPollMs = 1000;
   const bool holds_changes = broker_ != nullptr && !broker_->context().held_changes.get()->empty();
-  if ((!watch_ && !running_.is_outdated && !holds_changes) || std::exchange(is_poll_due_, true))
+  if ((!watch_ && !awaits_other_nodes() && !holds_changes) || std::exchange(is_poll_due_, true))
     return;
   process_.loop.post([this](Loop& loop) {
     loop.call_at(loop.now() + kPollMs, [this](Loop&) { worker_.post([this] { poll(); }); });
@@ -390,7 +375,7 @@ void Reloader::poll() {
   if (is_stopped_ || (broker_ != nullptr && broker_->loops().stopping())) return;
   try {
     if (watch_) poll_files();
-    if (running_.is_outdated) adopt_file_of_all_nodes();
+    if (awaits_other_nodes()) adopt_file_of_all_nodes();
     if (broker_ != nullptr) retry_held_changes();
   } catch (const std::exception& error) {
     spdlog::warn("the configuration cannot be checked for changes: {}", error.what());
@@ -416,14 +401,16 @@ void Reloader::retry_held_changes() {
   const MonotonicMs begin = node.clock().now_ms();
   if (held->empty() || begin < retry_at_) return;
   node.registry.without_changes([&]() LV_REQUIRES(mutex_) {
-    const QueueRows queues(node, {});
-    const FilePlan plan = make_plan(running_, &queues, Consent::kNone);
+    FilePlan plan = make_plan(running_, {}, nullptr);
     retry_at_ = begin + kPauseFactor * (node.clock().now_ms() - begin);
-    if (std::ranges::equal(*held, plan.held, {}, &HeldChange::object, &HeldChange::object))
+    if (std::ranges::equal(*held, plan.held, {}, &HeldChange::identity, &HeldChange::identity))
       return node.held_changes.set(plan.held);
+    ReloadReport report;
+    plan = make_plan(running_, {}, &report);
     Candidate same{*file_.get(), running_, std::nullopt, ""};
     call_on(process_.loop, [&](Loop&) { same.credentials = process_.credentials; });
     install(same, plan, /*is_atomic=*/false);
+    log_plan("reload", report);
     if (plan.held.empty() && status_.get()->failure == kPartlyApplied) note_result({});
   });
 }

@@ -8,7 +8,7 @@
 
 #include "server/broker.h"
 #include "server/reload/file_watch.h"
-#include "server/reload/plan.h"
+#include "server/reload/planner.h"
 #include "server/runtime/loop/workers.h"
 
 namespace leveret::server {
@@ -67,9 +67,9 @@ class Reloader final : public Reloads {
       LV_REQUIRES(mutex_);
   void plan_and_apply(const ReloadRequest& request, const Candidate& fresh, ReloadReport* report)
       LV_REQUIRES(mutex_);
-  // `queues`: null in a process without a broker.
-  FilePlan make_plan(const config::Configuration& fresh, const QueueRows* queues,
-                     Consent consent) const LV_REQUIRES(mutex_);
+  // `report` may be null.
+  FilePlan make_plan(const config::Configuration& fresh, const PlanTerms& terms,
+                     ReloadReport* report) const LV_REQUIRES(mutex_);
   void apply(const Candidate& fresh, const FilePlan& plan, bool is_atomic, ReloadReport* report)
       LV_REQUIRES(mutex_);
   void install(const Candidate& fresh, const FilePlan& plan, bool is_atomic) LV_REQUIRES(mutex_);
@@ -80,6 +80,9 @@ class Reloader final : public Reloads {
   void poll();
   void poll_files() LV_REQUIRES(mutex_);
   void retry_held_changes() LV_REQUIRES(mutex_);
+  bool awaits_other_nodes() const LV_REQUIRES(mutex_) {
+    return running_.is_outdated && process_.all_have_read_file;
+  }
   void adopt_file_of_all_nodes() LV_REQUIRES(mutex_);
 
   const ConfigurationSource source_;
@@ -90,6 +93,7 @@ class Reloader final : public Reloads {
   std::optional<FileWatch> watch_ LV_GUARDED_BY(mutex_);
   bool is_stopped_ LV_GUARDED_BY(mutex_) = false;
   bool is_poll_due_ LV_GUARDED_BY(mutex_) = false;
+  bool has_refused_loss_ LV_GUARDED_BY(mutex_) = false;  // SIGHUP then consents to nothing
   MonotonicMs retry_at_ LV_GUARDED_BY(mutex_) = 0;
   Latest<config::Configuration> file_;  // `running_` as it was read
   Latest<ReloadStatus> status_;

@@ -58,6 +58,8 @@ std::vector<ReloadReport> ClusterReload::ask_all(const replication::Status& clus
       require_same_definitions(reports.front(), &reports.back());
     if (node.name != cluster.leader) continue;
     leader_digest = reports.back().digest;
+    request.follows_refused_loss = request.mode != ReloadRequest::Mode::kDryRun &&
+                                   reports.back().is_refused() && reports.back().lost > 0;
     if (reports.back().is_refused()) request.mode = ReloadRequest::Mode::kDryRun;
   }
   if (!cluster.serving)
@@ -86,6 +88,7 @@ ReloadReport ClusterReload::ask_other(const replication::PeerStatus& node,
     out.field("check", request.mode == ReloadRequest::Mode::kCheck)
         .field("apply", request.mode == ReloadRequest::Mode::kApply);
     out.field("allow_loss", request.allows_loss).field("local", request.is_local);
+    out.field("refused_loss", request.follows_refused_loss);
     out.field("text", request.text)
         .field("name", request.text_name)
         .field("leader_digest", leader_digest);
@@ -95,6 +98,7 @@ ReloadReport ClusterReload::ask_other(const replication::PeerStatus& node,
     const JsonFields answer = JsonFields::parse(send(node, "POST", body));
     report.file = answer.text("file");
     report.lost = answer.count_or("lost", 0);
+    report.endangers_messages = answer.flag("endangers_messages");
     report.digest = answer.text("digest");
     for (const JsonFields& item : answer.objects("plan"))
       report.items.push_back({item.text("action"), item.text("text")});
@@ -121,7 +125,8 @@ HttpResponse ClusterReload::answer_node(const HttpRequest& request) {
                          .is_local = body.flag("local"),
                          .text = body.has("text") ? std::optional(body.text("text")) : std::nullopt,
                          .is_for_other_node = body.has("text"),
-                         .text_name = body.text_or("name")});
+                         .text_name = body.text_or("name"),
+                         .follows_refused_loss = body.flag("refused_loss")});
   return HttpResponse(200, json_object([&](JsonWriter& out) {
                         write_reload_report(out.field("digest", report.digest), report);
                       }));

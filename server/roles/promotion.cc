@@ -1,6 +1,7 @@
 #include "server/roles/promotion.h"
 
 #include <chrono>
+#include <filesystem>
 #include <future>
 #include <optional>
 #include <stdexcept>
@@ -17,6 +18,7 @@ namespace leveret::server {
 namespace {
 
 constexpr const char* kSourceRecord = "replica.source";
+constexpr const char* kPromotionRecord = "promoted";
 
 std::unique_ptr<queue::store::Disk> open_data_disk(const std::string& data_dir) {
   return replication::must(queue::store::open_posix_disk(data_dir));
@@ -65,7 +67,7 @@ void remember_source(const std::string& data_dir, const config::PeerAddress& sou
   replication::write_sealed(*open_data_disk(data_dir), kSourceRecord, source.text());
 }
 
-void promote_standby(const std::string& data_dir, bool forced) {
+void promote_standby(const std::string& data_dir, bool forced, const std::string& file_digest) {
   const auto disk = open_data_disk(data_dir);
   // A standby that has never reached its source has only the record. An older release ignores the
   // record, and may have started a broker next to it.
@@ -101,8 +103,22 @@ void promote_standby(const std::string& data_dir, bool forced) {
     if (applied.had_lost_entries)
       log.error("the standby's log is damaged, and its newest changes are lost");
   }
+  replication::write_sealed(*disk, kPromotionRecord, file_digest);
   replication::end_replica(*disk);
   log.info("the data directory was a warm standby, and now belongs to this broker");
+}
+
+bool was_promoted_with(const std::string& data_dir, const std::string& file_digest) {
+  const auto bytes = replication::read_entire_file(*open_data_disk(data_dir), kPromotionRecord);
+  if (!bytes) return false;
+  if (replication::unseal(*bytes) == file_digest) return true;
+  forget_promotion(data_dir);
+  return false;
+}
+
+void forget_promotion(const std::string& data_dir) {
+  std::error_code ignored;
+  std::filesystem::remove(std::filesystem::path(data_dir) / kPromotionRecord, ignored);
 }
 
 void refuse_cluster_node(const std::string& data_dir) {

@@ -15,8 +15,14 @@ void remember_source(const std::string& data_dir, const config::PeerAddress& sou
 // Must be called before a single broker starts. It leaves a broker's own directory unchanged, and
 // refuses that of a cluster node. Without `forced`, it also refuses a standby that has never
 // synchronised, whose source still runs, or whose files were changed. A refused standby can follow
-// again.
-void promote_standby(const std::string& data_dir, bool forced);
+// again. `file_digest`: see config::identity_of().
+void promote_standby(const std::string& data_dir, bool forced, const std::string& file_digest);
+
+// Whether the directory was promoted with this very file, which may be older than the configuration
+// that the source had applied.
+bool was_promoted_with(const std::string& data_dir, const std::string& file_digest);
+// The broker has applied its own file. It throws nothing.
+void forget_promotion(const std::string& data_dir);
 
 // Throws if the directory belongs to a node of a cluster.
 void refuse_cluster_node(const std::string& data_dir);

@@ -1,7 +1,8 @@
 """leveretctl reload in a cluster, and on a warm standby."""
 import json
+import signal
 
-from nodes import eventually, publish
+from nodes import await_same_files, eventually, publish
 
 LIMIT = "queues: [{name: jobs, arguments: {x-max-length: %d}}]"
 
@@ -45,3 +46,43 @@ def test_a_standby_reloads_its_own_file(daemon):
     standby.config.write_text("polices: []")
     assert list(reload(standby, code=78).values()) == ["failed"]
     assert standby.metrics()["leveret_config_reload_failed"] == 1
+
+
+def test_sighup_on_a_new_leader_does_not_apply_a_refused_loss(cluster):
+    policy = "policies: [{name: p, pattern: jobs, definition: {max-length: 5}}]"
+    leader = cluster.leader()
+    eventually(lambda: all(node.is_healthy("serving") for node in cluster.nodes))
+    publish(leader, "jobs", range(20))
+    cluster.configure(policy)
+    reload(leader, code=65)
+    leader.kill()
+    successor = cluster.leader(without=leader)
+    successor.process.send_signal(signal.SIGHUP)
+    successor.wait_log("would drop 15 messages").wait_log("configuration reloaded")
+    assert successor.api("queues/%2F/jobs")["messages"] == 20
+
+
+def test_a_promoted_standby_keeps_the_applied_configuration(daemon):
+    users = ("auth: {password_hashing: sha256}\npermissions: [{user: guest, configure: .*, write: .*, read: .*}]\n"
+             "users: [{name: guest, password: guest, tags: administrator}, {name: %s, password: pw}]\nqueues: [jobs]\n")
+    source = daemon("source", users % "old").start().wait_log("Server startup complete")
+    standby = daemon("standby", users % "old")
+    standby.start("--follow", source.peer_address).wait_log("the standby's files are valid")
+    source.config.write_text(source.config.read_text().replace("name: old", "name: new")
+                             + "bindings: [{source: amq.fanout, destination: jobs}]")
+    reload(source)
+    await_same_files(source, standby)
+    source.kill()
+
+    def restart():
+        standby.kill()
+        standby.start().wait_log("Server startup complete")
+        is_outdated = "file_not_applied" in str(standby.api("attention"))
+        return {it["name"] for it in standby.api("users")} - {"guest"}, len(standby.api("bindings")), is_outdated
+
+    assert restart() == restart() == ({"new"}, 2, True)
+    standby.process.send_signal(signal.SIGHUP)
+    standby.wait_log("configuration reloaded")
+    assert restart() == ({"new"}, 2, True)
+    reload(standby)
+    assert restart() == ({"old"}, 1, False)

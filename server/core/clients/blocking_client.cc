@@ -131,7 +131,7 @@ void BlockingClient::change_binding(const exchange::Binding& binding, bool add) 
     require_fits_frame(
         frame_max_, {binding.source, binding.destination, binding.routing_key, binding.arguments});
   call<ErrorResult>([binding, add](RequestConnection& connection, const auto& then) {
-    connection.client().change_binding(binding, add, then);
+    connection.client().change_binding(binding, add, then, /*by_management=*/true);
   });
 }
 

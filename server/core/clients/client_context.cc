@@ -165,8 +165,8 @@ void ClientContext::delete_exchange(std::string_view name, bool if_unused,
       std::move(then));
 }
 
-void ClientContext::change_binding(exchange::Binding binding, bool add,
-                                   Callback<ErrorResult> then) {
+void ClientContext::change_binding(exchange::Binding binding, bool add, Callback<ErrorResult> then,
+                                   bool by_management) {
   binding.source = strip_line_ends(binding.source);
   binding.destination = strip_line_ends(binding.destination);
   binding.arguments = exchange::sort_arguments(binding.arguments);
@@ -175,6 +175,7 @@ void ClientContext::change_binding(exchange::Binding binding, bool add,
   change.vhost = vhost_name();
   change.connection = connection_.id();
   change.add = add;
+  change.by_management = by_management;
   // Only the control loop knows the type of the source.
   change.refusal_if_topic = access().bind_topic(binding.source, binding.routing_key);
   change.binding = std::move(binding);

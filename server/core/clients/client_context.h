@@ -134,7 +134,8 @@ class ClientContext {
   // Whether every node and standby would apply the x-rule of a stored binding.
   void check_rule_format(const Callback<bool>& then);
   void delete_exchange(std::string_view name, bool if_unused, Callback<ErrorResult> then);
-  void change_binding(exchange::Binding binding, bool add, Callback<ErrorResult> then);
+  void change_binding(exchange::Binding binding, bool add, Callback<ErrorResult> then,
+                      bool by_management = false);
   void list_bindings(const ReadableQueue& queue, Callback<std::vector<exchange::Binding>> then);
   struct FoundBindings {
     ErrorResult error;

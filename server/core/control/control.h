@@ -1,5 +1,6 @@
 #pragma once
 
+#include <map>
 #include <set>
 
 #include "config/metadata/configured_names.h"
@@ -7,6 +8,7 @@
 #include "server/core/control/policies.h"
 #include "server/core/control/policy_sweep.h"
 #include "server/core/control/queues/queue_homes.h"
+#include "server/core/control/routes/binding_marks.h"
 #include "server/core/control/turn.h"
 #include "server/core/control/vhost.h"
 #include "server/core/counters/router_totals.h"
@@ -34,6 +36,13 @@ struct FileOrigins {
   bool noted = true;
   // At a start: the vhosts with retained messages, which stay even if they have left the file.
   std::set<std::string> retaining_vhosts;
+  BindingMarks marks;
+  // At a start on a full disk, the file takes nothing over, because that could not be stored.
+  bool may_take_over = true;
+  // Arguments that are not in force, but that clients may declare because the file has or had them.
+  // A queue's record has the earlier ones.
+  std::multimap<Policies::Name, std::string> exchange_arguments;
+  std::map<Policies::Name, std::string> queue_arguments;
 };
 
 // See rule_format.h.
@@ -52,9 +61,15 @@ struct Control {
   Control(Loop& home, config::MetadataDatabase& database)
       : loop(home), homes(home.loops().count()), turn(home, vhosts, database) {
     loop.at(Step::kWrite, [this] {
-      watcher->finish_turn();
+      complete_turn();
       turn.finish();
     });
+  }
+
+  // Records what the operations of a turn have left for its end.
+  void complete_turn() {
+    watcher->finish_turn();
+    origins.marks.finish_turn(turn);
   }
 
   Loop& loop;
@@ -69,8 +84,9 @@ struct Control {
   PolicySweep sweep{*this};
   FileOrigins origins;
   std::string event_vhost;  // has amq.rabbitmq.event; empty: none. Set before the first operation.
-  std::string default_queue_type;   // see Vhost::broker_queue_type
-  bool stores_non_durable = false;  // see non_durable.h. Set before the first operation.
+  std::string default_queue_type;     // see Vhost::broker_queue_type
+  bool stores_non_durable = false;    // see non_durable.h. Set before the first operation.
+  std::int64_t store_time_shift = 0;  // see StoreClock::shift(). Set before the first operation.
   RouterTotals router_totals;
   RuleFormat rule_format;
   std::set<std::uint64_t> logged_advice;  // hashes, for log_rule_advice()

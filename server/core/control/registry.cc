@@ -7,7 +7,7 @@
 #include "server/core/control/definition_events.h"
 #include "server/core/control/loading/apply.h"
 #include "server/core/control/loading/cluster_id.h"
-#include "server/core/control/loading/file_drift.h"
+#include "server/core/control/loading/file_arguments.h"
 #include "server/core/control/loading/file_origins.h"
 #include "server/core/control/queues/discarded_queues.h"
 #include "server/core/control/vhosts.h"
@@ -110,7 +110,10 @@ void Registry::follow(const config::Configuration& configuration,
   put_made_vhosts();
   follow_file(control_, applied);
   follow_policies(all);
+  control_.origins.may_take_over =
+      control_.turn.started() || !is_data_disk_full(configuration.settings);
   apply_configuration(control_, applied);
+  note_file_declarations(control_, configuration);
   for (const auto& [name, vhost] : control_.vhosts.all()) review_discarded_queue(control_, *vhost);
   publish_all();
   control_.turn.started() ? control_.sweep.step() : control_.sweep.finish();
@@ -209,6 +212,7 @@ void Registry::reset() {
     seed(configuration_, {});
     configuration_.applied.holds.clear();
     configuration_.applied.alternates.clear();
+    configuration_.applied.other_exchange_arguments.clear();
     follow(configuration_, configuration_.definitions, *made());
   });
 }

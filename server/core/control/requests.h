@@ -91,6 +91,7 @@ struct BindingChange {
   bool add = true;
   exchange::Binding binding;
   config::Origin origin = config::Origin::kClient;
+  bool by_management = false;  // see BindingMark::kManaged
   // The answer if the source is a topic exchange.
   std::optional<protocol::AmqpError> refusal_if_topic;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "config/model/queue_hold.h"
 #include "server/core/queues/inspection/browser.h"
 
 namespace leveret::server {
@@ -24,10 +25,9 @@ std::uint64_t LossPreview::lost_of(const QueueRow& queue, const config::QueueSet
     const std::uint64_t kept = std::min(waiting - 1, limit(then.max_length_bytes) / each);
     return std::max(by_length, ready + waiting - kept);
   }
-  const std::int64_t ttl = then.message_ttl_ms.value_or(INT64_MAX);
   std::uint64_t bytes = queue.state.depth.ready_bytes + waiting_bytes;
-  if (ready == 0 || (bytes <= limit(then.max_length_bytes) &&
-                     ttl >= queue.listed.settings.message_ttl_ms.value_or(INT64_MAX)))
+  if (ready == 0 ||
+      (bytes <= limit(then.max_length_bytes) && !config::shortens_ttl(queue.listed.settings, then)))
     return by_length;
   std::uint64_t lost = 0;
   for (QueueBrowser browser(node_.loops, queue.listed.id); scan_bytes_left_ > 0;) {
@@ -36,7 +36,7 @@ std::uint64_t LossPreview::lost_of(const QueueRow& queue, const config::QueueSet
     for (const queue::Entry& entry : batch) {
       scan_bytes_left_ -= static_cast<std::int64_t>(entry.message->footprint());
       if (bytes <= limit(then.max_length_bytes) &&
-          node_.clock().now_ms() - entry.published_at < ttl)
+          node_.clock().now_ms() - entry.published_at < then.message_ttl_at(entry.published_at))
         continue;
       bytes -= std::min<std::uint64_t>(bytes, entry.message->body_size());
       ++lost;

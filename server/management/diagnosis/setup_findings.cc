@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -96,9 +97,25 @@ void add_findings_of_loading(std::vector<Finding>& all, const BrokerContext& nod
                                 {{"reason", it.text}}));
 }
 
+void add_left_objects(std::vector<Finding>& all, const BrokerContext& node) {
+  const auto left = node.left_objects.get();
+  if (left->empty()) return;
+  call_on(node.loops.control(), [&](Loop& loop) {
+    for (const LeftObject& it : *left) {
+      if (!still_exists(loop.part<Control>(), it)) continue;
+      const auto text = [object = it.object, is_binding = it.binding.has_value()] {
+        return format_text(is_binding ? "attention.left_file_binding" : "attention.left_file",
+                           {{"name", object}});
+      };
+      all.push_back({Severity::kNotice, "left_file", it.kind, it.vhost, it.name, text});
+    }
+  });
+}
+
 void add_reload_findings(std::vector<Finding>& all, const BrokerContext& node) {
   const ReloadStatus status = node.reloads->status();
-  if (!status.failure.empty())
+  // What is held back has findings of its own.
+  if (!status.failure.empty() && status.failure != kPartlyApplied)
     all.push_back(setup_finding(Severity::kWarning, "reload_failed", "node", {"", node.name},
                                 {{"reason", status.failure}}));
   for (const std::string& key : status.restart_keys)
@@ -107,14 +124,22 @@ void add_reload_findings(std::vector<Finding>& all, const BrokerContext& node) {
   if (!status.edited_file.empty())
     all.push_back(setup_finding(Severity::kNotice, "reload_pending", "node", {"", node.name},
                                 {{"name", status.edited_file}}));
+  if (!status.replaced_file.empty())
+    all.push_back(setup_finding(Severity::kWarning, "file_replaced", "node", {"", node.name},
+                                {{"name", status.replaced_file}}));
+  add_left_objects(all, node);
   const auto held = node.held_changes.get();
+  std::set<std::string_view> held_objects;
   for (const HeldChange& it : *held) {
     // A conflict is reported as drift.
-    if (!it.is_conflict)
-      all.push_back(setup_finding(Severity::kWarning, "change_held", it.kind, {it.vhost, it.name},
-                                  {{"reason", it.text()}}));
+    if (it.is_conflict) continue;
+    held_objects.insert(it.object);
+    all.push_back(setup_finding(Severity::kWarning, "change_held", it.kind,
+                                {it.vhost, it.kind == "node" ? node.name : it.name},
+                                {{"reason", it.text()}}));
   }
   for (const Drift& drift : find_drift(node, *node.file_definitions.get())) {
+    if (drift.state != Drift::State::kConflict && held_objects.contains(drift.object)) continue;
     const auto text = [drift] {
       return format_text(drift.state == Drift::State::kMissing     ? "attention.drift_missing"
                          : drift.state == Drift::State::kArguments ? "attention.drift_arguments"

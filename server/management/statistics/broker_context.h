@@ -9,6 +9,7 @@
 #include "server/core/alarms/alarms.h"
 #include "server/core/alarms/progress_watch.h"
 #include "server/core/auth/login.h"
+#include "server/core/control/loading/left_objects.h"
 #include "server/core/control/registry.h"
 #include "server/core/durability/running_store.h"
 #include "server/core/queues/discards/loss_register.h"
@@ -66,6 +67,7 @@ struct BrokerContext {
   Latest<std::vector<Port>> open_ports = {};
   Latest<config::Definitions> file_definitions = {};  // as last applied
   Latest<std::vector<HeldChange>> held_changes = {};
+  Latest<std::vector<LeftObject>> left_objects = {};  // Some may have been deleted since.
   Latest<std::int64_t> configuration_version = {};
   Latest<config::Settings> settings = {};
   Latest<std::vector<config::ConfigurationFinding>> configuration_findings = {};

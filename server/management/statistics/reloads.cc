@@ -9,13 +9,15 @@
 namespace leveret::server {
 
 void log_held_changes(const std::vector<HeldChange>& before, const std::vector<HeldChange>& now) {
-  std::set<std::string_view> ended;
-  for (const HeldChange& it : before) ended.insert(it.object);
+  std::set<std::string> known, ended;
+  for (const HeldChange& it : before) known.insert(it.identity());
+  ended = known;
   for (const HeldChange& it : now) {
-    if (ended.erase(it.object) == 0)
+    ended.erase(it.identity());
+    if (!known.contains(it.identity()))
       spdlog::warn("a change of the configuration is held back: {}", it.text());
   }
-  for (const std::string_view object : ended) spdlog::info("no longer held back: {}", object);
+  for (const std::string& change : ended) spdlog::info("no longer held back: {}", change);
 }
 
 std::vector<Drift> find_drift(const BrokerContext& node, const config::Definitions& file) {

@@ -16,8 +16,8 @@ struct ReloadRequest {
     kDryRun,
     kCheck,   // changes nothing, but a refusal counts as a failed reload
     kApply,   // all or nothing
-    kSignal,  // see Consent::kPolicies
-    kWatch,   // see Consent::kNone
+    kSignal,  // as kWatch, but see PlanTerms::applies_policies
+    kWatch,   // holds back what it cannot apply safely
   };
 
   Mode mode = Mode::kDryRun;
@@ -27,6 +27,7 @@ struct ReloadRequest {
   std::optional<std::string> text = {};  // for kDryRun: stands in for the contents of the file
   bool is_for_other_node = false;        // the settings in `text` are not compared
   std::string text_name = {};  // of the file that has `text`; it may be that of an included file
+  bool follows_refused_loss = false;  // The leader has refused the same file for its losses.
 };
 
 // The plan and the result of a reload on one node. The API description lists the words.
@@ -45,7 +46,8 @@ struct ReloadReport {
   std::string node, file;
   std::string result = "planned";
   std::vector<Item> items = {};
-  std::uint64_t lost = 0;  // messages
+  std::uint64_t lost = 0;           // messages
+  bool endangers_messages = false;  // A change would drop messages, now or later.
   // In a cluster: identifies the sections of the file that can drop messages.
   std::string digest = {};
 };
@@ -53,19 +55,26 @@ struct ReloadReport {
 // A change of the file that is not in effect yet.
 struct HeldChange {
   std::string text() const { return reason.empty() ? object : object + ": " + reason; }
+  // It stays the same while the file does.
+  std::string identity() const { return wanted.empty() ? object : object + ": " + wanted; }
 
-  std::string_view kind;  // "queue", "exchange" or "vhost"
+  std::string_view kind;  // "queue", "exchange", "vhost" or "node"
   std::string vhost, name;
   std::string object;  // a result of describe_definition()
   std::string reason;
   bool is_conflict = false;  // No consent can apply it.
+  std::string wanted = {};   // the file's value, such as "max-length 10"
 };
+
+// ReloadStatus::failure after the watch has applied only a part of the file.
+inline constexpr const char* kPartlyApplied = "some changes are held back";
 
 struct ReloadStatus {
   std::string failure;  // of the last reload; it quotes nothing from the file
   std::vector<std::string> restart_keys;
   std::int64_t applied_at_ms = 0;  // of the last reload, since 1970; 0: there was none
   std::string edited_file = {};    // one that has changed since it was last read
+  std::string replaced_file = {};  // see find_replaced_mount()
 };
 
 // What the API and the metrics see of reloading. Any thread.

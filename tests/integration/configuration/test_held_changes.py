@@ -95,7 +95,9 @@ def test_a_binding_stays_for_delayed_messages(start):
     publish(api, "old", exchange="e", headers={"x-delay": 600000})
     restart(api, ROUTE % (delayed, "new"))
     assert len(api("GET", "bindings/%2F/e/e/q/jobs")) == 2
-    assert "may be dropped without the binding" in ctl(api, "reload")
+    ctl(api, "reload")
+    assert len(api("GET", "bindings/%2F/e/e/q/jobs")) == 2
+    assert "may be dropped without the binding" in ctl(api, "reload", "--allow-loss")
     assert len(api("GET", "bindings/%2F/e/e/q/jobs")) == 1
 
 

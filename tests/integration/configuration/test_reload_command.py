@@ -40,15 +40,16 @@ def depths(api):
 
 
 def problems(api):
-    """The findings about the configuration, which must agree with the gauges."""
+    """The findings about the configuration. They must agree with the gauges, which also count held changes."""
     names = {"reload_failed", "restart_pending", "drift"}
 
     def findings():
-        return names & {it["trouble"].removeprefix("config_") for it in api("GET", "attention")}
+        return (names | {"change_held"}) & {it["trouble"].removeprefix("config_") for it in api("GET", "attention")}
 
     # The watch can reload between two requests.
     before, metrics, after = findings(), api.metrics(), findings()
-    assert {name for name in names if metrics["leveret_config_" + name]} in (before, after)
+    raised = {name for name in names if metrics["leveret_config_" + name]}
+    assert raised in (before, after) or "change_held" in before | after
     return after
 
 
@@ -77,7 +78,7 @@ def test_a_limit_that_keeps_the_messages_needs_no_consent(api):
 
 def test_changed_arguments_are_stored_and_the_previous_ones_can_be_declared(api, connect):
     assert "none -> 3 would drop 17" in api.daemon.reload(ARGUMENTS % "x-max-length: 3", "configuration reloaded")
-    assert problems(api) == {"drift"}
+    assert problems(api) == {"change_held"} and api.metrics()["leveret_config_drift"] == 1
     api.daemon.reload(ARGUMENTS % "x-max-length: 30", "configuration reloaded")
     reload(api, ARGUMENTS % "x-max-length: 20, x-message-deduplication: true")
     for is_restarted in (False, True):
@@ -93,10 +94,10 @@ def test_changed_arguments_are_stored_and_the_previous_ones_can_be_declared(api,
         assert depths(api) == {"jobs": 20} and not problems(api)
 
 
-def test_one_definition_that_cannot_be_applied_stops_all(api):
+def test_one_definition_that_cannot_be_applied_stops_all(api, connect):
     reload(api, ROUTER + "queues: [jobs]\n" + RULE % "jobs")
     assert "remove binding" in reload(api, ROUTER + "queues: [jobs, new]\n" + RULE % "new", "--dry-run")
-    api("POST", "bindings/%2F/e/r/q/jobs", {"arguments": {"x-rule": "size > 0"}})
+    connect(api.daemon.address).channel().bind("jobs", "r", arguments={"x-rule": "size > 0"})
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = taken.getsockname()[1]
         for text, reason in [("queues: [new, {name: jobs, arguments: {x-max-priority: 3}}]", "x-max-priority"),
@@ -192,10 +193,12 @@ def test_the_watch_follows_swapped_links_waits_for_writers_and_holds_back_losses
     eventually(lambda: depths(api) == {"jobs": 20, "half-written": 0})
     publish_version("..2", POLICY % "max-length: 5")
     daemon.wait_log("would drop 15 messages")
-    eventually(lambda: problems(api) == {"reload_failed"})
+    eventually(lambda: api.metrics()["leveret_config_reload_failed"] == 1)
+    assert problems(api) == {"change_held"}
     assert depths(api) == {"jobs": 20, "half-written": 0, "parked": 0}
     api("DELETE", "queues/%2F/jobs/contents")
-    eventually(lambda: not problems(api))
+    eventually(lambda: not api.metrics()["leveret_config_reload_failed"])
+    assert not problems(api)
 
 
 @pytest.mark.parametrize(("arguments", "parked"), [
@@ -215,8 +218,9 @@ def test_new_arguments_protect_a_queue_from_a_new_limit(api, arguments, parked, 
 def test_the_plan_warns_about_unacked_messages(api, connect):
     connect(api.daemon.address).channel().consume("jobs", no_ack=False)
     eventually(lambda: api("GET", "queues/%2F/jobs")["messages_unacknowledged"] == 20)
-    for limit in ("max-length: 3", "max-length-bytes: 30", "message-ttl: 1s"):
+    for limit in ("max-length: 3", "max-length-bytes: 30"):
         assert "if requeued" in reload(api, POLICY % limit, "--dry-run")
+    assert "if requeued" in reload(api, POLICY % "message-ttl: 1s", "--dry-run", "--allow-loss")
     assert "if requeued" not in reload(api, POLICY % "max-length: 20", "--dry-run")
 
 

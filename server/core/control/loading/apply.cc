@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "config/model/exchange_types.h"
+#include "server/core/control/loading/file_arguments.h"
 #include "server/core/control/loading/rows.h"
 #include "server/core/control/queues/queues.h"
 #include "server/core/control/routes/bindings.h"
@@ -130,12 +131,15 @@ void apply_configuration(Control& control, const config::Configuration& configur
 
   if (control.policies.follow_settings(configuration.settings))
     control.sweep.add_all(ObjectKind::kQueue);
-  for (const auto& [queue, hold] : control.policies.holds())
-    control.sweep.add_queue(hold.vhost, hold.name);
-  control.policies.set_holds(configuration.applied.holds);
-  control.policies.set_held_alternates(configuration.applied.alternates);
-  for (const auto& [queue, hold] : control.policies.holds())
-    control.sweep.add_queue(hold.vhost, hold.name);
+  const auto sweep_held_queues = [&control] {
+    for (const auto& [vhost, name] : control.policies.suspended())
+      control.sweep.add_queue(vhost, name);
+    for (const auto& [queue, hold] : control.policies.holds())
+      control.sweep.add_queue(hold.vhost, hold.name);
+  };
+  sweep_held_queues();
+  control.policies.follow_file(configuration, control.store_time_shift);
+  sweep_held_queues();
   // An exchange may lack a key queue that could not be stored, or that a start has yet to create.
   control.sweep.add_all(ObjectKind::kExchange);
   control.default_queue_type = configuration.settings.default_queue_type;
@@ -145,6 +149,7 @@ void apply_configuration(Control& control, const config::Configuration& configur
     put_vhost(control, vhost, config::Origin::kConfiguration);
   }
   review_vhosts(control, definitions);
+  change_exchange_arguments(control, definitions);
   apply_exchanges(control, definitions);
   apply_queues(control, definitions);
   // Policies come first, since one decides whether a router rejects a binding.

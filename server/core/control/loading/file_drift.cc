@@ -1,6 +1,7 @@
 #include "server/core/control/loading/file_drift.h"
 
 #include <algorithm>
+#include <array>
 #include <fmt/format.h>
 #include <map>
 #include <optional>
@@ -11,7 +12,7 @@
 #include "config/model/setting_table.h"
 #include "exchange/content/subscription.h"
 #include "exchange/types/delayed.h"
-#include "server/core/control/loading/apply.h"
+#include "protocol/base/words.h"
 #include "server/core/control/loading/rows.h"
 #include "server/core/control/queues/queues.h"
 
@@ -38,23 +39,13 @@ std::string describe_key_change(std::string_view key, const std::string& before,
                                 const std::string& after) {
   const auto text = [key](const std::string& table) -> std::string {
     const auto value = protocol::FieldTable(table).find(key);
-    if (!value) return "none";
-    return value->to_text().empty() ? "''" : value->to_text();
+    return value ? config::describe_setting_value(key, *value) : "none";
   };
   return fmt::format("{} {} -> {}", key, text(before), text(after));
 }
 
 std::string describe_flag_change(std::string_view key, bool wanted) {
   return fmt::format("{} {} -> {}", key, !wanted, wanted);
-}
-
-std::string arguments_from_file(const Vhost& vhost, const QueueRecord& record,
-                                const config::QueueDefinition& queue) {
-  QueueDeclaration wanted;
-  wanted.durable = queue.durable;
-  wanted.auto_delete = queue.auto_delete;
-  wanted.arguments = queue.arguments;
-  return arguments_of(vhost, wanted, &record);
 }
 
 // A running queue can follow whatever a policy can set. Unknown arguments have no effect.
@@ -66,92 +57,29 @@ bool can_change_argument(const QueueRecord& record, std::string_view key) {
   return rule->is_policy_key();
 }
 
-std::optional<Drift> drift_of(const Control& control, const config::QueueDefinition& queue) {
-  using enum Drift::State;
-  const auto drift = [&queue](Drift::State state, std::string difference) {
-    return Drift{state,
-                 "queue",
-                 queue.vhost,
-                 queue.name,
-                 describe_definition("queue", queue.vhost, queue.name),
-                 std::move(difference)};
-  };
-  Vhost* vhost = control.vhosts.find(queue.vhost);
-  const QueueRecord* record = vhost == nullptr ? nullptr : vhost->find_queue(queue.name);
-  if (record == nullptr || record->deleting) return drift(kMissing, "");
-  if (record->from_arguments->holds_discards)
-    return drift(kConflict, "the broker keeps discarded messages under this name");
-  if (record->exclusive) return drift(kConflict, describe_flag_change("exclusive", false));
-  if (record->durable != queue.durable)
-    return drift(kConflict, describe_flag_change("durable", queue.durable));
-  if (record->auto_delete != queue.auto_delete)
-    return drift(kConflict, describe_flag_change("auto_delete", queue.auto_delete));
-  const std::string wanted = arguments_from_file(*vhost, *record, queue);
-  const auto keys = changed_table_keys(record->arguments, wanted);
-  if (keys.empty()) return std::nullopt;
-  for (const std::string_view key : keys) {
-    if (!can_change_argument(*record, key))
-      return drift(kConflict, describe_key_change(key, record->arguments, wanted));
-  }
-  return drift(kArguments, describe_table_change(record->arguments, wanted));
+// An exchange can follow whatever a policy can set. Unknown arguments have no effect.
+bool can_change_exchange_argument(std::string_view key) {
+  constexpr auto kFixed = std::to_array<std::string_view>(
+      {"x-delayed-type", "hash-header", "hash-property", "x-recent-history-length", "x-cache-size",
+       "x-cache-ttl", "x-max-hops", "x-downstream-name", "x-downstream-vhost"});
+  return !has_word(kFixed, key);
 }
 
-std::string exchange_difference(const ExchangeRecord& record,
-                                const config::ExchangeDefinition& wanted) {
+// Returns the first difference that needs another exchange. Empty: there is none.
+std::string exchange_conflict(const ExchangeRecord& record,
+                              const config::ExchangeDefinition& wanted) {
   const std::string_view type = exchange::exchange_type_name(record.spec.type);
   if (type != wanted.type) return fmt::format("type {} -> {}", type, wanted.type);
+  for (const std::string_view key : changed_table_keys(record.spec.arguments, wanted.arguments)) {
+    if (!can_change_exchange_argument(key))
+      return describe_key_change(key, record.spec.arguments, wanted.arguments);
+  }
   if (record.durable != wanted.durable) return describe_flag_change("durable", wanted.durable);
   if (record.auto_delete != wanted.auto_delete)
     return describe_flag_change("auto_delete", wanted.auto_delete);
   if (record.spec.internal != wanted.internal)
     return describe_flag_change("internal", wanted.internal);
-  return describe_table_change(record.spec.arguments, wanted.arguments);
-}
-
-std::optional<Drift> drift_of(const Control& control, const config::ExchangeDefinition& wanted) {
-  Vhost* vhost = control.vhosts.find(wanted.vhost);
-  const ExchangeRecord* record = vhost == nullptr ? nullptr : vhost->find_exchange(wanted.name);
-  std::string difference = record == nullptr ? "" : exchange_difference(*record, wanted);
-  if (record != nullptr && difference.empty()) return std::nullopt;
-  return Drift{
-      record == nullptr ? Drift::State::kMissing : Drift::State::kConflict,
-      "exchange",
-      wanted.vhost,
-      wanted.name,
-      describe_definition("exchange", wanted.vhost, wanted.name),
-      std::move(difference),
-      record != nullptr && (exchange::exchange_type_name(record->spec.type) != wanted.type ||
-                            !changed_table_keys(record->spec.arguments, wanted.arguments).empty())};
-}
-
-std::optional<Drift> drift_of(const Control& control, const config::BindingDefinition& wanted) {
-  // Turning that exchange on needs a restart.
-  if (wanted.source == config::kEventExchange && wanted.vhost != control.event_vhost)
-    return std::nullopt;
-  const Vhost* vhost = control.vhosts.find(wanted.vhost);
-  const exchange::Binding binding = to_binding(wanted);
-  if (vhost != nullptr && vhost->routes.contains(binding)) return std::nullopt;
-  return Drift{Drift::State::kMissing, "exchange", wanted.vhost, wanted.source,
-               describe_definition(wanted.vhost, binding)};
-}
-
-void replace_arguments(Control& control, Vhost& vhost, const config::QueueDefinition& queue) {
-  QueueRecord& record = vhost.queues.at(queue.name);
-  control.turn.record_undo(vhost, [name = queue.name, before = record](Vhost& same) {
-    QueueRecord* changed = same.find_queue(name, before.id);
-    if (changed == nullptr) return;
-    changed->arguments = before.arguments;
-    changed->previous_arguments = before.previous_arguments;
-    changed->from_arguments = before.from_arguments;
-  });
-  record.from_arguments = settings_from_file(vhost, record, queue);
-  control.sweep.add_queue(vhost.name, queue.name);
-  std::vector<std::string>& previous = record.previous_arguments;
-  std::erase(previous, record.arguments);
-  // The oldest set stays, because applications that were never updated declare that one.
-  if (previous.size() >= config::kPreviousArgumentsMax) previous.erase(previous.begin() + 1);
-  previous.push_back(std::exchange(record.arguments, arguments_from_file(vhost, record, queue)));
-  if (record.store_id != 0) control.turn.record(put_change(vhost, queue.name, record));
+  return "";
 }
 
 // `definitions` are the file's objects of that kind, and exists(vhost, definition) finds one.
@@ -245,6 +173,63 @@ std::string describe_table_change(const std::string& before, const std::string& 
   return text;
 }
 
+std::optional<Drift> drift_of(const Control& control, const config::QueueDefinition& queue) {
+  using enum Drift::State;
+  const auto drift = [&queue](Drift::State state, std::string difference) {
+    return Drift{state,
+                 "queue",
+                 queue.vhost,
+                 queue.name,
+                 describe_definition("queue", queue.vhost, queue.name),
+                 std::move(difference)};
+  };
+  Vhost* vhost = control.vhosts.find(queue.vhost);
+  const QueueRecord* record = vhost == nullptr ? nullptr : vhost->find_queue(queue.name);
+  if (record == nullptr || record->deleting) return drift(kMissing, "");
+  if (record->from_arguments->holds_discards)
+    return drift(kConflict, "the broker keeps discarded messages under this name");
+  if (record->exclusive) return drift(kConflict, describe_flag_change("exclusive", false));
+  if (record->durable != queue.durable)
+    return drift(kConflict, describe_flag_change("durable", queue.durable));
+  if (record->auto_delete != queue.auto_delete)
+    return drift(kConflict, describe_flag_change("auto_delete", queue.auto_delete));
+  const std::string wanted = arguments_from_file(*vhost, *record, queue);
+  const auto keys = changed_table_keys(record->arguments, wanted);
+  if (keys.empty()) return std::nullopt;
+  for (const std::string_view key : keys) {
+    if (!can_change_argument(*record, key))
+      return drift(kConflict, describe_key_change(key, record->arguments, wanted));
+  }
+  return drift(kArguments, describe_table_change(record->arguments, wanted));
+}
+
+std::optional<Drift> drift_of(const Control& control, const config::ExchangeDefinition& wanted) {
+  Drift drift{Drift::State::kMissing, "exchange", wanted.vhost, wanted.name,
+              describe_definition("exchange", wanted.vhost, wanted.name)};
+  Vhost* vhost = control.vhosts.find(wanted.vhost);
+  const ExchangeRecord* record = vhost == nullptr ? nullptr : vhost->find_exchange(wanted.name);
+  if (record == nullptr) return drift;
+  const std::string arguments = describe_table_change(record->spec.arguments, wanted.arguments);
+  const std::string conflict = exchange_conflict(*record, wanted);
+  if (conflict.empty() && arguments.empty()) return std::nullopt;
+  drift.state = conflict.empty() ? Drift::State::kArguments : Drift::State::kConflict;
+  drift.difference = conflict.empty() ? arguments : conflict;
+  drift.changes_routing =
+      exchange::exchange_type_name(record->spec.type) != wanted.type || !arguments.empty();
+  return drift;
+}
+
+std::optional<Drift> drift_of(const Control& control, const config::BindingDefinition& wanted) {
+  // Turning that exchange on needs a restart.
+  if (wanted.source == config::kEventExchange && wanted.vhost != control.event_vhost)
+    return std::nullopt;
+  const Vhost* vhost = control.vhosts.find(wanted.vhost);
+  const exchange::Binding binding = to_binding(wanted);
+  if (vhost != nullptr && vhost->routes.contains(binding)) return std::nullopt;
+  return Drift{Drift::State::kMissing, "exchange", wanted.vhost, wanted.source,
+               describe_definition(wanted.vhost, binding)};
+}
+
 bool find_some_drift(const Control& control, const config::Definitions& file, std::size_t* position,
                      std::vector<Drift>* found) {
   constexpr std::size_t kStep = 256;
@@ -263,9 +248,13 @@ bool find_some_drift(const Control& control, const config::Definitions& file, st
   return *position < list_start;
 }
 
-bool has_new_arguments(const Control& control, const config::QueueDefinition& queue) {
-  const auto drift = drift_of(control, queue);
-  return drift && drift->state == Drift::State::kArguments;
+std::string arguments_from_file(const Vhost& vhost, const QueueRecord& record,
+                                const config::QueueDefinition& queue) {
+  QueueDeclaration wanted;
+  wanted.durable = queue.durable;
+  wanted.auto_delete = queue.auto_delete;
+  wanted.arguments = queue.arguments;
+  return arguments_of(vhost, wanted, &record);
 }
 
 config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& record,
@@ -279,20 +268,6 @@ config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& 
     settings.paused = record.from_arguments->paused;
   settings.has_strict_requeue_order = record.from_arguments->has_strict_requeue_order;
   return settings;
-}
-
-void change_queue_arguments(Control& control, const config::Definitions& file) {
-  // A rollback still sends the refused settings to the queues, so the old ones must follow them.
-  control.turn.record_undo([&control] {
-    control.turn.after_roll_back([&control] {
-      control.sweep.add_all(ObjectKind::kQueue);
-      control.sweep.finish();
-    });
-  });
-  for (const config::QueueDefinition& queue : file.queues) {
-    if (has_new_arguments(control, queue))
-      replace_arguments(control, *control.vhosts.find(queue.vhost), queue);
-  }
 }
 
 std::vector<PredictedRefusal> predict_refusals(const Control& control,
@@ -310,7 +285,8 @@ std::vector<PredictedRefusal> predict_refusals(const Control& control,
     record.spec.counters = std::make_shared<exchange::RouterCounters>();
     Vhost empty;
     empty.name = wanted.vhost;
-    const Vhost& vhost = drift ? empty : *control.vhosts.find(wanted.vhost);
+    const bool is_missing = drift && drift->state == Drift::State::kMissing;
+    const Vhost& vhost = is_missing ? empty : *control.vhosts.find(wanted.vhost);
     policies.apply_to(vhost, &record);
     if (record.spec.router.conflict == config::Conflict::kReject)
       predict_rule_conflicts(vhost, file, record.spec, &refusals);

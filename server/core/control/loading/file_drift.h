@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,7 +18,7 @@ namespace leveret::server {
 struct Drift {
   enum class State : std::uint8_t {
     kMissing,
-    kArguments,  // change_queue_arguments() can remove the difference
+    kArguments,  // they can change in place; see file_arguments.h
     kConflict,   // the object must be deleted first
   };
 
@@ -37,19 +38,25 @@ std::string describe_definition(const std::string& vhost, const exchange::Bindin
 // "max-length 5 -> 10, overflow none -> drop-head". Empty if the two field tables mean the same.
 std::string describe_table_change(const std::string& before, const std::string& after);
 
+// Empty: the broker has the object as the file declares it.
+std::optional<Drift> drift_of(const Control& control, const config::QueueDefinition& queue);
+std::optional<Drift> drift_of(const Control& control, const config::ExchangeDefinition& wanted);
+std::optional<Drift> drift_of(const Control& control, const config::BindingDefinition& wanted);
 // Adds the drift of the next few hundred objects to *found. *position starts at 0. Returns false
 // when all objects have been compared.
 bool find_some_drift(const Control& control, const config::Definitions& file, std::size_t* position,
                      std::vector<Drift>* found);
 
-// Whether the queue is in the state kArguments.
-bool has_new_arguments(const Control& control, const config::QueueDefinition& queue);
-// What QueueRecord::from_arguments would be after change_queue_arguments().
+// Whether the queue or exchange is in the state kArguments.
+bool has_new_arguments(const Control& control, const auto& definition) {
+  const auto drift = drift_of(control, definition);
+  return drift && drift->state == Drift::State::kArguments;
+}
+// What QueueRecord::arguments and from_arguments would be after change_queue_arguments().
+std::string arguments_from_file(const Vhost& vhost, const QueueRecord& record,
+                                const config::QueueDefinition& queue);
 config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& record,
                                          const config::QueueDefinition& queue);
-// Stores the file's arguments for the queues in the state kArguments. They take effect with the
-// next PolicySweep, so a limit can move between a policy and an argument without a gap.
-void change_queue_arguments(Control& control, const config::Definitions& file);
 
 struct PredictedRefusal {
   std::string vhost;

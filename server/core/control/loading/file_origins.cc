@@ -120,6 +120,7 @@ bool is_data_disk_full(const config::Settings& settings) {
 
 void load_origins(Control& control, const config::StoredDefinitions& stored) {
   control.origins.names = config::ConfiguredNames(stored);
+  control.origins.marks.load(stored);
   control.origins.noted = false;
   for (const auto& [parameter, origin] : stored.parameters) {
     const config::Change row = config::put_parameter(parameter, origin);

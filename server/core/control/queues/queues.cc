@@ -1,5 +1,6 @@
 #include "server/core/control/queues/queues.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -23,7 +24,7 @@ protocol::AmqpError inequivalent_flag(const char* key, const std::string& name,
                                     text(received) + " but current is " + text(current));
 }
 
-ErrorResult compare_queue(const Vhost& vhost, const QueueRecord& record,
+ErrorResult compare_queue(const Control& control, const Vhost& vhost, const QueueRecord& record,
                           const QueueDeclaration& wanted) {
   if (wanted.passive && wanted.ignores_owner) return std::nullopt;
   const bool owner_matches = record.exclusive ? record.owner == wanted.connection : true;
@@ -44,10 +45,15 @@ ErrorResult compare_queue(const Vhost& vhost, const QueueRecord& record,
     return config::compare_queue_arguments({vhost.name, wanted.name}, protocol::FieldTable(known),
                                            protocol::FieldTable(arguments), record.is_legacy);
   };
+  ErrorResult error = compare(record.arguments);
+  if (!error || wanted.origin != config::Origin::kClient) return error;
+  const auto of_file = control.origins.queue_arguments.find({vhost.name, wanted.name});
+  if (of_file != control.origins.queue_arguments.end() && !compare(of_file->second))
+    return std::nullopt;
   for (const std::string& previous : record.previous_arguments) {
-    if (wanted.origin == config::Origin::kClient && !compare(previous)) return std::nullopt;
+    if (!compare(previous)) return std::nullopt;
   }
-  return compare(record.arguments);
+  return error;
 }
 
 // Such a declaration has always succeeded, but its arguments do not take effect.
@@ -105,12 +111,20 @@ void undo_create(Control& control, Vhost& vhost, const std::string& name) {
 
 }  // namespace
 
+bool names_queue_type(const std::string& arguments) {
+  return protocol::FieldTable(arguments).find("x-queue-type").has_value();
+}
+
+bool has_default_type(const QueueRecord& queue) {
+  return !std::ranges::all_of(queue.previous_arguments, names_queue_type);
+}
+
 std::string arguments_of(const Vhost& vhost, const QueueDeclaration& wanted,
                          const QueueRecord* current) {
   std::string_view type = vhost.definition.default_queue_type;
   if (type.empty()) type = vhost.broker_queue_type;
   // Whoever names no type is content with that of a queue that is there.
-  if (current != nullptr && !type.empty()) {
+  if (current != nullptr && (!type.empty() || has_default_type(*current))) {
     type = name_of(current->from_arguments->type);
   }
   std::string arguments = wanted.server_named
@@ -138,7 +152,7 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
           [&control, wanted, reply] { declare_queue(control, wanted, reply); }));
       return;
     }
-    if (auto error = compare_queue(*vhost, record, wanted)) {
+    if (auto error = compare_queue(control, *vhost, record, wanted)) {
       return reply(control.loop, {std::move(error), {}});
     }
     log_legacy_difference(*vhost, record, wanted);
@@ -246,9 +260,12 @@ std::vector<exchange::Binding> erase_queue(Control& control, Vhost& vhost,
   const bool is_visible = is_routable(name, record);
   if (record.from_arguments->holds_discards) vhost.routes.set_discarded_queue(std::nullopt);
   const config::QueueType type = record.from_arguments->type;
+  const bool had_row = record.store_id != 0;
   vhost.queues.erase(name);
   control.turn.changed(vhost);
   std::vector<exchange::Binding> bindings = vhost.routes.remove_queue(name);
+  for (const exchange::Binding& it : bindings)
+    control.origins.marks.set(control.turn, vhost.name, it.ordinal, BindingMark::kNone, had_row);
   if (is_visible) emit_queue_deleted(control.turn, vhost, name, type, bindings);
   if (managed_queues->traits_of(name).is_session) managed_queues->note_gone(control, vhost, name);
   return bindings;

@@ -89,7 +89,7 @@ void replace_binding(Control& control, const exchange::Binding& old, const Bindi
     exchange::Binding wanted = change.binding;
     wanted.ordinal = bound->ordinal;
     remove_bindings(control, *vhost, {*bound}, /*may_auto_delete=*/false);
-    add_binding(control, *vhost, wanted, config::Origin::kClient);
+    add_binding(control, *vhost, wanted, config::Origin::kClient, /*by_management=*/true);
     log_rule_warnings(vhost->name, router->spec, wanted, {old});
   }
   control.turn.wait(changes_before, reply, again);

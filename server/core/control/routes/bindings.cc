@@ -50,24 +50,27 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
   QueueRecord* leaving = vhost.find_queue(source.leaving_with);
   if (leaving != nullptr && leaving->deleting)
     return leaving->after_delete.push_back(control.turn.with_actor(again));
-  const bool is_of_client = change.origin != config::Origin::kConfiguration;
-  if (is_of_client && !change.binding.arguments.empty() && is_stored(vhost, change.binding)) {
+  const bool is_of_run_time = change.origin != config::Origin::kConfiguration;
+  if (is_of_run_time && !change.binding.arguments.empty() && is_stored(vhost, change.binding)) {
     const std::uint32_t format = format_to_keep(control, source.spec, change.binding);
     if (!allow_rule_format(control, format))
       return wait_for_rule_format(control, format, again, reply);
   }
   Turn& turn = control.turn;
   const std::size_t changes_before = turn.change_count();
-  if (is_of_client && source.spec.router.conflict == config::Conflict::kLatest) {
-    if (const auto bound = vhost.routes.find(change.binding))
+  bool by_management = change.by_management;
+  if (is_of_run_time && source.spec.router.conflict == config::Conflict::kLatest) {
+    if (const auto bound = vhost.routes.find(change.binding)) {
+      by_management &= !is_of_client(control, vhost, *bound);
       remove_bindings(control, vhost, {*bound}, /*may_auto_delete=*/false);
+    }
   }
   // The answer for a binding that is there does not depend on whether its origin can be stored.
-  if (!add_binding(control, vhost, change.binding, change.origin)) {
+  if (!add_binding(control, vhost, change.binding, change.origin, by_management)) {
     return turn.wait_for_pending(reply, again);
   }
   // The configuration's own warnings name the line of the file.
-  if (is_of_client) {
+  if (is_of_run_time) {
     log_rule_warnings(vhost.name, source.spec, change.binding);
     log_bypassed_rule(vhost, source.spec, change.binding);
   }
@@ -80,6 +83,32 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
     reply(loop, error);
   };
   turn.wait(changes_before, replay_first, again);
+}
+
+// Notes who has declared a binding that exists by now. Returns true if the file has gained or lost
+// it.
+bool note_declaration(Control& control, Vhost& vhost, const exchange::Binding& binding, bool is_new,
+                      config::Origin origin, bool by_management) {
+  using enum BindingMark;
+  BindingMarks& marks = control.origins.marks;
+  const bool is_by_file = origin == config::Origin::kConfiguration;
+  const bool was_of_file = vhost.file_bindings.contains(binding);
+  if (!is_new && (by_management || (is_by_file && (was_of_file || !control.origins.may_take_over))))
+    return false;
+  // The usual case: nothing but clients has declared anything here.
+  if (marks.is_empty() && !is_by_file && !by_management && !was_of_file) return false;
+  const std::int64_t ordinal = vhost.routes.find(binding)->ordinal;
+  const BindingMark before = is_new ? kNone : marks.of(vhost.name, ordinal);
+  const bool is_of_file = is_by_file ? is_new || before == kManaged : by_management && was_of_file;
+  BindingMark mark = kNone;
+  if (!is_of_file && (is_by_file || was_of_file || before == kShared)) mark = kShared;
+  if (!is_of_file && by_management) mark = kManaged;
+  marks.set(control.turn, vhost.name, ordinal, mark, is_stored(vhost, binding));
+  if (is_of_file == was_of_file) return false;
+  if (was_of_file) return vhost.file_bindings.erase(binding) > 0;
+  vhost.file_bindings.insert(binding);
+  control.turn.record_undo(vhost, [binding](Vhost& same) { same.file_bindings.erase(binding); });
+  return true;
 }
 
 }  // namespace
@@ -134,12 +163,11 @@ ErrorResult check_room_for_bindings(const Vhost& vhost, std::span<const exchange
 }
 
 bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& binding,
-                 config::Origin origin) {
+                 config::Origin origin, bool by_management) {
   const bool is_new = vhost.routes.bind(binding);
-  // What the file has made is the client's, too, from now on, and stays when the file changes.
-  const bool adopted = origin == config::Origin::kClient && vhost.file_bindings.erase(binding) > 0;
-  if (is_new && origin == config::Origin::kConfiguration) vhost.file_bindings.insert(binding);
-  if ((is_new || adopted) && is_stored(vhost, binding))
+  const bool has_new_owner =
+      note_declaration(control, vhost, binding, is_new, origin, by_management);
+  if ((is_new || has_new_owner) && is_stored(vhost, binding))
     control.turn.record(put_change(vhost, binding));
   if (!is_new) return false;
   if (!binding.arguments.empty() && is_stored(vhost, binding)) {
@@ -155,6 +183,11 @@ bool add_binding(Control& control, Vhost& vhost, const exchange::Binding& bindin
   });
   control.turn.changed(vhost);
   return true;
+}
+
+bool is_of_client(const Control& control, const Vhost& vhost, const exchange::Binding& binding) {
+  return !vhost.file_bindings.contains(binding) &&
+         control.origins.marks.of(vhost.name, binding.ordinal) != BindingMark::kManaged;
 }
 
 void remove_bindings(Control& control, Vhost& vhost, const std::vector<exchange::Binding>& bindings,

@@ -1,5 +1,6 @@
 #include "server/core/control/routes/exchanges.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <string_view>
@@ -96,6 +97,21 @@ ErrorResult compare_exchange(const std::string& vhost, const ExchangeRecord& rec
                                             protocol::FieldTable(wanted.arguments));
 }
 
+// Whether the configuration file has or had arguments that fit the declaration.
+bool fits_other_arguments(const Control& control, const Vhost& vhost, ExchangeRecord record,
+                          const ExchangeDeclaration& wanted) {
+  const auto [first, last] =
+      control.origins.exchange_arguments.equal_range({vhost.name, wanted.name});
+  const auto cache = record.spec.cache;
+  return std::any_of(first, last, [&](const auto& it) {
+    record.spec.arguments = it.second;
+    record.spec.cache =
+        config::asks_for_disk_cache(protocol::FieldTable(it.second)) ? nullptr : cache;
+    control.policies.apply_to(vhost, &record);
+    return !compare_exchange(vhost.name, record, wanted);
+  });
+}
+
 }  // namespace
 
 void declare_exchange(Control& control, const ExchangeDeclaration& wanted,
@@ -108,9 +124,10 @@ void declare_exchange(Control& control, const ExchangeDeclaration& wanted,
   const auto again = [&control, wanted, reply] { declare_exchange(control, wanted, reply); };
   if (at != vhost->exchanges.end()) {
     if (!wanted.passive) {
-      if (auto error = compare_exchange(vhost->name, at->second, wanted)) {
+      auto error = compare_exchange(vhost->name, at->second, wanted);
+      if (error && (wanted.origin == config::Origin::kConfiguration ||
+                    !fits_other_arguments(control, *vhost, at->second, wanted)))
         return reply(control.loop, std::move(error));
-      }
     }
     // The exchange may have been created a moment ago, and not be stored yet.
     return control.turn.wait_for_pending(reply, again);
@@ -213,6 +230,27 @@ void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wan
   control.turn.changed(vhost);
 }
 
+void replace_exchange_arguments(Control& control, Vhost& vhost, const std::string& name,
+                                const std::string& arguments) {
+  const auto replace = [&control, name](Vhost& same, const std::string& with) {
+    ExchangeRecord* record = same.find_exchange(name);
+    if (record == nullptr) return;
+    same.exchange_extra_bytes -= exchange_extra_bytes_of(record->spec);
+    record->spec.arguments = with;
+    same.exchange_extra_bytes += exchange_extra_bytes_of(record->spec);
+    config::parse_exchange_arguments({same.name, name}, protocol::FieldTable(with),
+                                     &record->alternate_argument);
+    apply_policies_to(control, same, name, *record);
+  };
+  const ExchangeRecord& record = vhost.exchanges.at(name);
+  control.turn.record_undo(
+      vhost, [replace, before = record.spec.arguments](Vhost& same) { replace(same, before); });
+  replace(vhost, arguments);
+  if (!is_stored(record)) return;
+  if (record.spec.router.conflict >= config::Conflict::kShare) request_rule_format(control);
+  control.turn.record(put_change(vhost, record));
+}
+
 void delete_exchange(Control& control, const std::string& vhost_name, const std::string& name,
                      bool if_unused, const Reply<ErrorResult>& reply) {
   Vhost* vhost = control.vhosts.find(vhost_name);
@@ -246,6 +284,8 @@ void note_lost(Control& control, const Vhost& vhost, const std::vector<exchange:
     if (is_stored(vhost, binding)) {
       control.turn.record(config::removal(put_change(vhost, binding)));
     }
+    control.origins.marks.set(control.turn, vhost.name, binding.ordinal, BindingMark::kNone,
+                              is_stored(vhost, binding));
     emit_binding_event(control.turn, LifecycleEvent::Kind::kBindingDeleted, vhost, binding);
     removal->bindings.push_back(binding);
   }

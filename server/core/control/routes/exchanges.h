@@ -18,6 +18,9 @@ void delete_exchange(Control& control, const std::string& vhost_name, const std:
 // REQUIRES: the exchange is new, and its arguments are valid.
 void put_exchange(Control& control, Vhost& vhost, const ExchangeDeclaration& wanted,
                   exchange::ExchangeType type, const std::optional<std::string>& alternate);
+// REQUIRES: the exchange exists, and the arguments are valid and change only what a policy can set.
+void replace_exchange_arguments(Control& control, Vhost& vhost, const std::string& name,
+                                const std::string& arguments);
 // Applies the policies of now. True: the exchange's spec has changed.
 bool bring_into_force(Control& control, const Vhost& vhost, ExchangeRecord* exchange);
 

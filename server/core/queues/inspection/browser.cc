@@ -334,6 +334,25 @@ SpareCapacity spare_capacity_of(Loops& loops, const QueueId& queue) {
   return room;
 }
 
+MonotonicMs oldest_published_at(Loops& loops, const QueueId& queue) {
+  MonotonicMs at = queue::kNever;
+  with_queue(loops.at(queue.loop), queue, [&at](QueueHost& host, const auto& done) {
+    at = host.core().view().oldest_published_at();
+    done(true);
+  });
+  return at;
+}
+
+std::uint64_t stored_bytes_in(Loops& loops, const QueueId& queue) {
+  std::uint64_t bytes = 0;
+  with_queue(loops.at(queue.loop), queue, [&bytes](QueueHost& host, const auto& done) {
+    queue::QueueView view = host.core().view();
+    bytes = view.stored_bytes() + view.stored_bytes_of_held();
+    done(true);
+  });
+  return bytes;
+}
+
 std::uint64_t stream_would_drop(Loops& loops, const QueueId& stream,
                                 const config::QueueSettings& settings) {
   std::function<std::uint64_t()> count;

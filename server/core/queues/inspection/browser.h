@@ -99,6 +99,10 @@ struct SpareCapacity {
 // Threads and failures as above.
 SpareCapacity spare_capacity_of(Loops& loops, const QueueId& queue);
 
+// See QueueView. Threads and failures as above.
+MonotonicMs oldest_published_at(Loops& loops, const QueueId& queue);
+std::uint64_t stored_bytes_in(Loops& loops, const QueueId& queue);
+
 // How many messages a stream would lose at once with these settings. Threads and failures as above.
 std::uint64_t stream_would_drop(Loops& loops, const QueueId& stream,
                                 const config::QueueSettings& settings);

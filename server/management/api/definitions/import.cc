@@ -464,6 +464,7 @@ void Import::plan_bindings() {
     }
     BindingChange change;
     change.vhost = given.vhost;
+    change.by_management = true;
     change.binding = {given.source, given.destination,
                       given.destination_kind == config::DestinationKind::kExchange,
                       given.routing_key,

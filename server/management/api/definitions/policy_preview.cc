@@ -13,10 +13,10 @@
 
 #include "config/model/arguments.h"
 #include "config/model/setting_table.h"
-#include "exchange/types/delayed.h"
 #include "server/management/api/definitions/shapes.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/diagnosis/loss_preview.h"
+#include "server/runtime/loop/call.h"
 
 // Previews which objects a policy would change and how many messages it would drop. With {"delete":
 // true} it previews the deletion of the policy.
@@ -40,19 +40,16 @@ KeyValues values_in_force(const config::EffectivePolicy& policy, const std::stri
 class PolicyPreview {
  public:
   explicit PolicyPreview(Call& call) : call_(call) {
-    config::Catalog catalog = *call.catalog;
-    auto& policies = of_operator_ ? catalog.operator_policies : catalog.policies;
+    const config::Catalog& catalog = *call.catalog;
+    const auto& policies = of_operator_ ? catalog.operator_policies : catalog.policies;
     const bool deletes = call.body().flag("delete");
     const config::PolicyDefinition policy =
         deletes ? found(policies.get({vhost_, call["name"]}))
                 : read_policy(catalog, vhost_, call["name"], call.body(), of_operator_);
-    if (deletes) {
-      policies.remove({vhost_, policy.name});
-    } else {
-      policies.put(policy);
-    }
-    const config::Definitions all = config::definitions_of(catalog);
-    after_ = config::PolicySet(all.policies, all.operator_policies);
+    call_on(call.node.loops.control(),
+            [this](Loop& loop) { after_ = loop.part<Control>().policies; });
+    after_.replace(policies.get({vhost_, policy.name}), deletes ? nullptr : &policy, of_operator_);
+    named_.name = vhost_;
     alone_ = config::PolicySet({policy}, {});
     const std::string warning = deletes ? "" : config::classic_queue_warning(policy);
     for (const QueueRow& queue : QueueRows(call.node, {vhost_})) {
@@ -135,15 +132,12 @@ class PolicyPreview {
   }
 
   void add_effect_on(const ListedExchange& exchange) {
-    constexpr auto kTarget = config::PolicyTarget::kExchange;
-    const protocol::FieldTable arguments(exchange.definition.arguments);
-    const std::optional<std::string> alternate(arguments.get("alternate-exchange").string());
-    compare(kTarget, exchange,
-            config::effective_exchange(
-                alternate, after_.match(vhost_, kTarget, exchange.definition.name),
-                exchange::is_router(exchange.spec) || exchange.spec.cache ? arguments
-                                                                          : protocol::FieldTable())
-                .policy);
+    ExchangeRecord then;
+    then.spec = exchange.spec;
+    then.alternate_argument =
+        protocol::FieldTable(exchange.definition.arguments).get(config::kAlternateKey).string();
+    after_.apply_to(named_, &then);
+    compare(config::PolicyTarget::kExchange, exchange, then.policy);
   }
 
   void add_effect_on(const QueueRow& queue) {
@@ -153,9 +147,7 @@ class PolicyPreview {
     config::restore_queue_arguments({vhost_, queue.name()},
                                     protocol::FieldTable(listed.definition.arguments), &declared);
     declared.type = listed.settings.type;
-    const config::EffectiveQueue then =
-        config::effective_queue(declared, after_.match(vhost_, target, queue.name()),
-                                after_.match_operator(vhost_, target, queue.name()));
+    const config::EffectiveQueue then = after_.in_force(named_, queue.name(), declared);
     Effect* effect = compare(target, listed, then.policy);
     if (effect == nullptr || !effect->changes) return;
     effect->lost = losses_.lost_of(queue, then.settings);
@@ -166,7 +158,9 @@ class PolicyPreview {
   Call& call_;
   const std::string vhost_ = call_["vhost"];
   const bool of_operator_ = call_.request.path[1] == "operator-policies";
-  config::PolicySet after_, alone_;
+  Vhost named_;  // It has only the name.
+  Policies after_;
+  config::PolicySet alone_;
   std::vector<Effect> effects_;
   std::string warning_;
   LossPreview losses_{call_.node};

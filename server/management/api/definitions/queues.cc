@@ -92,8 +92,11 @@ class QueueAnswer {
         .field("change_per_minute", diagnosis.change());
     out.field("loss", diagnosis.lost() > 0).field("lost", diagnosis.lost());
     if (!one_) return;
-    out.field("reason", diagnosis.reason(consumer_rows(connections_, queues_)) +
-                            describe_blocked_group(call_, row));
+    std::string reason =
+        diagnosis.reason(consumer_rows(connections_, queues_)) + describe_blocked_group(call_, row);
+    const std::vector<std::string> holds = describe_holds(call_.node, row);
+    for (const std::string& sentence : holds) reason += " " + sentence;
+    write_holds(out.field("reason", reason), holds);
     const bool shared = row.listed.exclusive_owner == ConnectionId();
     call_.write_rights(
         out, "queue", row.name(),

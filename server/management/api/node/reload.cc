@@ -3,7 +3,10 @@
 #include <array>
 #include <stdexcept>
 
+#include "config/model/setting_table.h"
+#include "server/core/queues/inspection/browser.h"
 #include "server/management/api/endpoints.h"
+#include "server/management/ui/texts.h"
 
 namespace leveret::server {
 namespace {
@@ -32,10 +35,48 @@ void write_reload_report(JsonWriter& out, const ReloadReport& report) {
   out.field("node", report.node)
       .field("file", report.file)
       .field("result", report.result)
-      .field("lost", report.lost);
+      .field("lost", report.lost)
+      .field("endangers_messages", report.endangers_messages);
   out.objects("plan", report.items, [&](const ReloadReport::Item& item) {
     out.field("action", item.action).field("text", item.text);
   });
+}
+
+std::vector<std::string> describe_holds(const BrokerContext& node, std::string_view kind,
+                                        const std::string& vhost, const std::string& name) {
+  std::vector<std::string> sentences;
+  const auto held = node.held_changes.get();
+  for (const HeldChange& it : *held) {
+    if (it.kind != kind || it.vhost != vhost || it.name != name) continue;
+    const bool is_of_object = it.object == describe_definition(kind, vhost, name);
+    sentences.push_back(
+        format_text("why.change_held", {{"reason", is_of_object ? it.reason : it.text()}}));
+  }
+  return sentences;
+}
+
+std::vector<std::string> describe_holds(const BrokerContext& node, const QueueRow& queue) {
+  std::vector<std::string> sentences = describe_holds(node, "queue", queue.vhost(), queue.name());
+  const config::QueueSettings& settings = queue.listed.settings;
+  if (settings.holds_discards) {
+    for (std::string& it : describe_holds(node, "node", "", "")) sentences.push_back(std::move(it));
+  }
+  if (settings.earlier_ttls.empty() || queue.state.depth.ready == 0) return sentences;
+  const MonotonicMs oldest = oldest_published_at(node.loops, queue.listed.id);
+  for (const config::EarlierTtl& it : settings.earlier_ttls) {
+    if (oldest > it.published_until_ms) continue;
+    const bool has_ttl = it.ttl_ms != INT64_MAX;
+    sentences.push_back(
+        format_text(has_ttl ? "why.earlier_ttl" : "why.earlier_no_ttl",
+                    {{"time", duration_text(node.clock().now_ms() - it.published_until_ms)},
+                     {"ttl", config::duration_with_unit(it.ttl_ms)}}));
+  }
+  return sentences;
+}
+
+void write_holds(JsonWriter& out, const std::vector<std::string>& sentences) {
+  if (!sentences.empty())
+    out.objects("held", sentences, [&out](const std::string& it) { out.field("text", it); });
 }
 
 HttpResponse answer_reload(Reloads& reloads, const HttpRequest& request, bool is_local) {

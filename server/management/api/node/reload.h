@@ -11,6 +11,14 @@ namespace leveret::server {
 HttpResponse answer_reload(Reloads& reloads, const HttpRequest& request, bool is_local);
 void write_reload_report(JsonWriter& out, const ReloadReport& report);
 
+// Sentences about what the file says of this queue or exchange, and what is not in force.
+std::vector<std::string> describe_holds(const BrokerContext& node, std::string_view kind,
+                                        const std::string& vhost, const std::string& name);
+// The same for a queue, with the earlier TTLs of its waiting messages.
+std::vector<std::string> describe_holds(const BrokerContext& node, const QueueRow& queue);
+// Writes "held", unless there is no sentence.
+void write_holds(JsonWriter& out, const std::vector<std::string>& sentences);
+
 // Writes "declared_in" if this list of the configuration file has the queue or exchange.
 template <typename Definition>
 void write_file_origin(JsonWriter& out, const Call& call,

@@ -146,6 +146,8 @@ Queue:
   lost: integer With `explain`, the number of lost messages that are reported and not dismissed.
   publishers: [{<<: *address, user: string, user_provided_name: string}]
   declared_in: &in_file string With `explain`, the configuration file that declares the object. A reload restores it.
+  held: &held
+    - text: string With `explain`, a sentence about a value of the configuration file that is not in force here.
   may_configure: &may boolean With `explain`, whether the requesting user has this permission.
   may_write: *may
   may_read: *may
@@ -180,6 +182,7 @@ Exchange:
   findings: Finding[] Only with `explain`.
   unroutable_keys: UnroutableKey[] Only with `explain`.
   declared_in: *in_file
+  held: *held
   may_configure: *may
   may_write: *may
   may_read: *may
@@ -859,7 +862,7 @@ ReloadRequest:
   dry_run: boolean=false Returns the plan and changes nothing.
   allow_loss: boolean=false Applies the file even if that drops messages.
   text: string With `dry_run`, stands in for the contents of the file. Only the local socket accepts it.
-  name: string The file that `text` comes from. If one included file has that name, `text` stands in for that one.
+  name: string The file that `text` comes from. If one included file has that name, `text` stands in for that one. In a directory with the name of an included one, it is a new file.
 ReloadStatus:
   file: string
   failure: string Why the last reload did not apply the whole file, or empty.
@@ -875,7 +878,8 @@ Reload:
       file: string
       result: planned|applied|failed|would_lose|unreachable
       lost: integer The number of messages that the reload drops.
-      plan: [{action: add|change|remove|keep|restart|revoke|drop|dead-letter|warning|error, text: string}]
+      endangers_messages: boolean Whether a new or accepted change drops waiting messages, at once or later.
+      plan: [{action: add|change|remove|keep|skip|restart|revoke|drop|dead-letter|warning|error, text: string}]
 Process:
   node: string
   pid: integer

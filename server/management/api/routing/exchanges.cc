@@ -56,10 +56,12 @@ HttpResponse get_exchanges(Call& call) {
         });
       }
       if (!one) return;
-      if (call.asks("explain")) call.write_rights(out, "exchange", definition.name);
-      if (call.asks("explain"))
+      if (call.asks("explain")) {
+        call.write_rights(out, "exchange", definition.name);
         write_file_origin(out, call, &config::Definitions::exchanges, definition);
-      if (call.asks("explain")) write_exchange_findings(out, call, exchange);
+        write_holds(out, describe_holds(call.node, "exchange", definition.vhost, definition.name));
+        write_exchange_findings(out, call, exchange);
+      }
       out.field("incoming", kEmptyArray).field("outgoing", kEmptyArray);
       write_settings(out, exchange.policy, protocol::FieldTable(definition.arguments));
     };
