@@ -19,6 +19,7 @@ TUTORIALS = {
     "README.md": 3,
     "docs/getting-started.md": 11,
     "docs/amqp-1-0.md": 1,
+    "docs/changing-configuration.md": 19,
     "docs/checking-configuration.md": 2,
     "docs/consumer-patterns.md": 3,
     "docs/content-routing.md": 2,
