@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -35,10 +35,15 @@ export async function eventually(condition) {
     assert.ok(Date.now() < limit, String(condition));
 }
 
-// `context.after` gets the function that stops the broker.
-export async function startDaemon(context, config) {
+// `context.after` gets the function that stops the broker. `options` are added to its command line.
+export async function startDaemon(context, config, options = []) {
   const folder = mkdtempSync(`${tmpdir()}/leveret-page.`);
-  writeFileSync(`${folder}/leveret.yaml`, JSON.stringify({ auth: { password_hashing: 'sha256' }, ...config }));
+  // Replaces the file in one step, so that a broker that watches it never reads a part.
+  const writeConfig = (content) => {
+    writeFileSync(`${folder}/next`, JSON.stringify({ auth: { password_hashing: 'sha256' }, ...content }));
+    renameSync(`${folder}/next`, `${folder}/leveret.yaml`);
+  };
+  writeConfig(config);
   const daemon = spawn(
     BINARY,
     [
@@ -49,6 +54,7 @@ export async function startDaemon(context, config) {
       '--metrics-port=0',
       `--config=${folder}/leveret.yaml`,
       `--data-dir=${folder}/data`,
+      ...options,
     ],
     { stdio: ['ignore', 'pipe', 'inherit'] },
   );
@@ -84,6 +90,7 @@ export async function startDaemon(context, config) {
     url,
     api,
     client,
+    writeConfig,
     depth: async (queue) => (await api('GET', `queues/%2F/${queue}`)).messages,
   };
 }

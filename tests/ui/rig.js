@@ -9,9 +9,9 @@ const browser = await launchBrowser();
 after(() => browser.close());
 
 // It also fails for an error in a script, a breach of the content policy, and a request to another host.
-export function pageTest(title, work, config = {}) {
+export function pageTest(title, work, config = {}, options = []) {
   test(title, async (context) => {
-    const broker = await startDaemon(context, config);
+    const broker = await startDaemon(context, config, options);
     const page = await openPage(browser, broker.url);
     const problems = [];
     page.on('pageerror', (error) => problems.push(error.stack));
@@ -41,6 +41,12 @@ export async function send(channel, exchange, key, bodies, options) {
 }
 
 export const numbered = (count) => Array.from({ length: count }, (_, n) => `{"order":${n}}`);
+
+// A configuration whose policy limits the length of the queue "jobs".
+export const limitedJobs = (length) => ({
+  queues: ['jobs'],
+  policies: [{ name: 'limits', pattern: '^jobs$', 'apply-to': 'queues', definition: { 'max-length': length } }],
+});
 
 // Orders by region, with a way for those that nobody wants and for those that die.
 export async function openShop({ client, api }) {

@@ -39,6 +39,16 @@ type ClusterNode = Texts<'name' | 'address' | 'role' | 'version'> &
   Partial<{ is_current: boolean; free_bytes: number | null; differing_keys: string[]; damage: string }>;
 type Cluster = { name: string; preferred: string; term: number; nodes: ClusterNode[] };
 
+type HeldChange = { text: string };
+type ReloadStatus = Texts<'file' | 'failure'> & { reloaded_at?: number; held: HeldChange[] };
+type PlanRow = Texts<'action' | 'text'>;
+type NodeReload = {
+  node: string;
+  result: 'planned' | 'applied' | 'would_lose' | 'failed' | 'unreachable';
+  lost: number;
+  plan: PlanRow[];
+};
+
 type Setting = {
   key: string;
   value: unknown;
@@ -53,6 +63,7 @@ type Resource = Named &
     type: string;
     policy?: string;
     settings: Setting[];
+    held?: HeldChange[];
     arguments: Table;
     effective_policy_definition?: Table;
     exclusive?: boolean;

@@ -5,6 +5,7 @@ import { refresh } from '../core/live.js';
 import { hasTag } from '../core/session.js';
 import { t } from '../core/words.js';
 import { button, linkButton, tell } from '../parts/blocks.js';
+import { configurationFileLink } from '../parts/held-changes.js';
 
 /** @type {(label: TextKey, view: string, params?: Params) => Content} */
 const open = (label, view, params) => linkButton(t(label), addressOf(view, params));
@@ -87,7 +88,8 @@ function clientStep(it) {
  */
 function objectSteps(it) {
   const { vhost, name } = it;
-  if (it.trouble === 'config_drift' || it.trouble === 'change_held') return false;
+  if (/^(reload_failed|reload_pending|change_held|file_not_applied)$/.test(it.trouble)) return configurationFileLink();
+  if (it.trouble === 'config_drift') return false;
   if (it.kind === 'queue') return queueSteps(it);
   if (it.kind === 'limit') return hasTag('administrator') && open('step.vhost', 'vhost', { name: vhost });
   if (it.kind === 'node') return nodeStep(it);

@@ -126,5 +126,5 @@ export default async () => [
   h('p', { class: 'faint' }, t('definitions.about')),
   section('export', panel(exportForm())),
   section('import', panel(importForm())),
-  section('file', panel(await configurationFile())),
+  await configurationFile(),
 ];
