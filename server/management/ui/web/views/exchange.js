@@ -13,6 +13,7 @@ import { tabs, vhostNote, withIcon } from '../parts/blocks.js';
 import { exchangeChart } from '../parts/chart.js';
 import { featureBadges } from '../parts/features.js';
 import { deleteButton } from '../parts/forms.js';
+import { notInForce } from '../parts/held-changes.js';
 import { sayFeatures, settingTable } from '../parts/settings.js';
 
 /**
@@ -25,8 +26,9 @@ function settings(exchange, path) {
     t('exchange.delete_question', { name, n: (await read(path)).binding_count }) +
     (exchange.type === 'x-delayed-message' ? ` ${t('exchange.delayed')}` : '');
   return [
-    live(path, (/** @type {Exchange} */ it) => [
+    live(`${path}?explain=true`, (/** @type {Exchange} */ it) => [
       settingTable(it),
+      notInForce(it),
       facts([
         ['features', sayFeatures(it)],
         ['policy', it.policy],

@@ -15,6 +15,7 @@ import { ADDRESS_COLUMN, CONSUMER_COLUMNS, clientLink } from '../parts/client-co
 import { featureBadges } from '../parts/features.js';
 import { checkField } from '../parts/fields.js';
 import { agreed, deleteButton } from '../parts/forms.js';
+import { notInForce } from '../parts/held-changes.js';
 import { sayFeatures, settingTable } from '../parts/settings.js';
 import { numberColumn, pagedList, table, textColumn } from '../parts/table.js';
 
@@ -130,6 +131,7 @@ const clients = (it) => [
 /** @param {Queue} it */
 const settings = (it) => [
   settingTable(it),
+  notInForce(it),
   panel(
     facts([
       ['type', it.type],
@@ -179,7 +181,7 @@ export default async function () {
       'settings',
       'settings',
       () => [
-        live(path, settings),
+        live(explained(), settings),
         queue.may_configure && deleteButton('queue.delete', path, () => deletionQuestion(path), leave),
       ],
     ],
