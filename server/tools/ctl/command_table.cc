@@ -125,7 +125,7 @@ const std::vector<MissingCommands>& missing_commands() {
        "A backup is restored while the broker is stopped. Run `leveret --restore FILE --data-dir "
        "DIRECTORY` with an empty directory."},
       {"set_log_level", "Set `logging.level` in the configuration file, and run `reload`."},
-      {"rotate_logs", "Send the broker SIGHUP to make it reopen its log file."},
+      {"start_shovel", "`restart_shovel` starts a shovel that was stopped."},
       {"log_tail log_tail_stream log_location",
        "`status` names the log file. The management UI shows the latest lines."},
       {"set_vm_memory_high_watermark set_disk_free_limit",

@@ -33,10 +33,10 @@ void refuse_unsupported_restrictions(const Invocation& call, const Command& comm
                     fmt::format("{} has no --{}, so nothing was done.", call.words[0], option));
   };
   refuse("dry-run");
-  if (command.has_option("filter") || command.has_option("yes")) {
+  const bool is_destructive = command.has_option("yes") || command.name() == "unbind";
+  if (command.has_option("filter") || is_destructive) {
     for (const char* option : {"rule", "reason", "source", "to", "route"}) refuse(option);
   }
-  const bool is_destructive = command.has_option("yes");
   if (!is_destructive) return;
   refuse("filter");
   refuse("count");

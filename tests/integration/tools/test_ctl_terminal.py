@@ -139,6 +139,22 @@ def test_commands_that_destroy_messages_ask_and_take_no_for_an_answer(terminal):
     assert "y/N" not in terminal("delete_queue", "jobs").finish()
 
 
+def test_deleting_an_exchange_asks_if_it_has_bindings_or_delays_messages(terminal):
+    api = Api(terminal.daemon)
+    for name in ("unused", "bound"):
+        api("PUT", f"exchanges/%2F/{name}", {"type": "topic"})
+    api("PUT", "exchanges/%2F/later", {"type": "x-delayed-message", "arguments": {"x-delayed-type": "direct"}})
+    terminal.channel.bind("jobs", "bound", "k")
+    assert "[y/N]" not in terminal("delete_exchange", "unused").finish()
+    for name, question in (("bound", r"with 1 binding\?"), ("later", r"its delayed messages\?")):
+        for answer, code, status in (("n", 1, 200), ("y", 0, 404)):
+            run = terminal("delete_exchange", name)
+            run.expect(question)
+            run.type(answer + "\n")
+            run.finish(code)
+            assert api.send("GET", f"exchanges/%2F/{name}")[0] == status
+
+
 def test_a_pause_asks_only_if_the_queue_can_drop_messages(terminal):
     assert "y/N" not in terminal("pause_queue", "jobs").finish()
     terminal("resume_queue", "jobs").finish()

@@ -25,9 +25,11 @@ CommandGroup shell_commands();
 CommandGroup plugin_commands();
 
 Command consume_command();
+Command delete_exchange_command();
 Command find_messages_command();
 Command publish_command();
 Command reload_command();
+Command unbind_command();
 
 // Handlers that are not in the file of their section.
 void evaluate_password_check(const Invocation& call);

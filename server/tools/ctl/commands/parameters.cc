@@ -60,6 +60,18 @@ void list_link_parameters(const Invocation& call) {
   print_table(call, {"component", "name", "value"}, rows);
 }
 
+void stop_shovel_and_wait(const Invocation& call) {
+  constexpr const char* kPath = "shovels/vhost/{v}/{1}";
+  call.ask("POST", "shovels/vhost/{v}/{1}/stop");
+  wait_with_progress(call, "Waiting for the shovel to forward its messages", [&] {
+    const server::HttpResponse response = call.send("GET", kPath);
+    // A policymaker may stop a shovel, but needs the tag monitoring to read its state.
+    if (response.status == 401) return true;
+    call.require_success(response, kPath);
+    return JsonFields::parse(response.body).text("state") == "stopped";
+  });
+}
+
 }  // namespace
 
 CommandGroup parameter_commands() {
@@ -70,13 +82,21 @@ CommandGroup parameter_commands() {
        .example = "shovel_status",
        .announcement = "Listing shovels",
        .run = list_handler("shovels", "vhost name state src_uri dest_uri forwarded reason")},
-      {.usage = "restart_shovel NAME",
-       .summary = "Restart a shovel",
+      {.usage = "stop_shovel SHOVEL",
+       .summary = "Stop a shovel without deleting it",
+       .description = "Waits until the shovel has forwarded the messages that it holds, for up to "
+                      "10 seconds. The shovel stays stopped until you change it or run "
+                      "`restart_shovel`, also after a restart of the broker.",
+       .example = "stop_shovel jobs",
+       .announcement = "Stopping shovel {1}",
+       .run = stop_shovel_and_wait},
+      {.usage = "restart_shovel SHOVEL",
+       .summary = "Restart a shovel, or start a stopped one",
        .description = "The shovel connects to its source and its destination again.",
        .example = "restart_shovel jobs",
        .announcement = "Restarting shovel {1}",
        .run = delete_handler("shovels/vhost/{v}/{1}/restart")},
-      {.usage = "delete_shovel NAME",
+      {.usage = "delete_shovel SHOVEL",
        .summary = "Delete a shovel",
        .description = "Its source and destination queues stay.",
        .example = "delete_shovel jobs",

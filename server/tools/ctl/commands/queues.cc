@@ -148,6 +148,8 @@ CommandGroup queue_commands() {
                    kYesOption},
        .announcement = "Deleting queue '{1}' on vhost '{v}'",
        .run = delete_queue},
+      delete_exchange_command(),
+      unbind_command(),
       {.usage = "pause_queue QUEUE",
        .summary = "Stop the deliveries of a queue",
        .description = "The queue still accepts messages, and its consumers stay connected. A "

@@ -50,12 +50,15 @@ std::vector<std::string> values_for(const Invocation& call, const std::string& p
                     {"USER", "users"},
                     {"QUEUE", "queues/{v}"},
                     {"TO_QUEUE", "queues/{v}"},
-                    {"EXCHANGE", "exchanges/{v}"}};
+                    {"EXCHANGE", "exchanges/{v}"},
+                    {"SOURCE", "exchanges/{v}"},
+                    {"DESTINATION", "queues/{v} exchanges/{v}"},
+                    {"SHOVEL", "shovels/{v}"}};
   std::vector<std::string> names;
-  if (!paths.contains(placeholder)) return names;
-  for (const JsonFields& row :
-       call.list(value_or(paths, placeholder) + "?columns=name&disable_stats=true"))
-    names.push_back(cell_text(row, "name"));
+  for (const std::string& path : split_words(value_or(paths, placeholder), " ")) {
+    for (const JsonFields& row : call.list(path + "?columns=name&disable_stats=true"))
+      names.push_back(cell_text(row, "name"));
+  }
   return names;
 }
 
@@ -118,7 +121,7 @@ CommandGroup shell_commands() {
        .summary = "Print the completion script for a shell",
        .description =
            "The script completes commands, options, columns, and the names of vhosts, users, "
-           "queues and exchanges. Load it with `eval` in your shell's startup file.",
+           "queues, exchanges and shovels. Load it with `eval` in your shell's startup file.",
        .example = "completion bash",
        .run = print_script},
       {.usage = "autocomplete WORD [WORD...]",
