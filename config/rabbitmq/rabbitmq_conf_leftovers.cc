@@ -47,7 +47,7 @@ constexpr auto kHarmlessKeys = std::to_array<LeftoverRule>({
     {"definitions.tls.", kNoMeaning},
     {"deprecated_features.permit.amqp_address_v1", "has no effect: both address forms always work"},
     {"exchange_types.", kStaysOn},
-    {"log.file.rotation.", "has no effect: use logrotate"},
+    {"log.file.rotation.", "has no effect: use logrotate with `leveretctl rotate_logs`"},
     {"management.listener.server.", kNoMeaning},
     {"management.oauth_disable_basic_auth",
      "has no effect: set management.disable_basic_auth to refuse passwords"},

@@ -8,15 +8,15 @@
 
 namespace leveret {
 
-// Starts a thread under a name of at most 15 characters, as ps and top show it. SIGHUP, SIGINT and
-// SIGTERM are left to whoever waits for them: they interrupt no system call elsewhere, and cannot
-// reach a thread that is only being set up.
+// Starts a thread under a name of at most 15 characters, as ps and top show it. SIGHUP, SIGINT,
+// SIGTERM and SIGUSR1 are left to whoever waits for them: they interrupt no system call elsewhere,
+// and cannot reach a thread that is only being set up.
 template <typename Function>
 std::thread start_thread(std::string name, Function function) {
   sigset_t left_out;
   sigset_t before;
   sigemptyset(&left_out);
-  for (const int signal : {SIGHUP, SIGINT, SIGTERM}) sigaddset(&left_out, signal);
+  for (const int signal : {SIGHUP, SIGINT, SIGTERM, SIGUSR1}) sigaddset(&left_out, signal);
   // The new thread inherits the mask.
   pthread_sigmask(SIG_BLOCK, &left_out, &before);
   std::thread thread([name = std::move(name), function = std::move(function)]() mutable {

@@ -9,6 +9,7 @@
 #include "server/management/api/node/cluster.h"
 #include "server/management/api/node/reload.h"
 #include "server/management/prometheus/cluster.h"
+#include "server/runtime/process/logging.h"
 #include "server/runtime/process/memory.h"
 
 namespace leveret::server {
@@ -142,6 +143,10 @@ HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {
                               .field("problem", ping_problem(status));
                           if (!status.stalled.empty()) out.field("stalled", status.stalled);
                         }));
+  }
+  if (path[2] == "rotate_logs" && request.method == "POST") {
+    const std::string failure = reopen_log_and_wait();
+    return failure.empty() ? HttpResponse() : error_response(ApiError::unavailable(failure));
   }
   if (path[2] != "stop" || request.method != "POST")
     return error_response(

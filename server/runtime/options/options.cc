@@ -389,6 +389,7 @@ Without a configuration: localhost:5672, user guest with password guest, vhost "
 If the configuration has no users, LEVERET_DEFAULT_USER, LEVERET_DEFAULT_PASS and
 LEVERET_DEFAULT_VHOST define one. The same names with RABBITMQ_ also work. With the suffix _FILE,
 a variable names a file that contains the value.
+SIGUSR1 reopens the log files.
 )";
 }
 

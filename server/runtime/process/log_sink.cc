@@ -95,6 +95,17 @@ void LogSink::reopen() {
   work_.ring();
 }
 
+std::string LogSink::wait_reopened(std::chrono::milliseconds timeout) {
+  const auto until = std::chrono::steady_clock::now() + timeout;
+  Lock lock(mutex_);
+  while (reopen_ || is_reopening_) {
+    if (std::chrono::steady_clock::now() >= until)
+      return "the log file " + file_ + " is not reopened yet, because its disk does not respond";
+    written_.wait_until(lock.native(), until);
+  }
+  return reopen_failure_;
+}
+
 bool LogSink::wait_written(std::chrono::milliseconds timeout) {
   Lock lock(mutex_);
   return written_.wait_for(lock.native(), timeout,
@@ -213,23 +224,29 @@ void LogSink::switch_files() {
     const Lock lock(mutex_);
     next = std::exchange(next_descriptor_, -1);
     if (std::exchange(reopen_, false)) again = file_;
+    is_reopening_ = !again.empty();
   }
   if (next >= 0) {
     if (descriptor_ != STDOUT_FILENO) ::close(descriptor_);
     descriptor_ = next;
   }
-  if (!again.empty()) open_again(again);
+  if (again.empty()) return;
+  const std::string failure = open_again(again);
+  if (!failure.empty()) spdlog::error("{}", failure);
+  const Lock lock(mutex_);
+  reopen_failure_ = failure;
+  is_reopening_ = false;
+  written_.notify_all();
 }
 
-void LogSink::open_again(const std::string& file) {
+std::string LogSink::open_again(const std::string& file) {
   struct stat old {};
   struct stat there {};
   const bool missing = ::stat(file.c_str(), &there) != 0;
   const int fresh = open_log(file);
   if (fresh < 0) {
-    spdlog::error("the log file {} cannot be opened again, the old one stays: {}", file,
-                  describe_errno(errno));
-    return;
+    return fmt::format("the log file {} cannot be opened again, the old one stays: {}", file,
+                       describe_errno(errno));
   }
   // A new file is as readable as the old one, although the umask has become stricter.
   if (missing && ::fstat(descriptor_, &old) == 0) {
@@ -237,6 +254,7 @@ void LogSink::open_again(const std::string& file) {
   }
   ::close(descriptor_);
   descriptor_ = fresh;
+  return "";
 }
 
 }  // namespace leveret::server

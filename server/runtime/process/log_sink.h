@@ -39,6 +39,8 @@ class LogSink final : public spdlog::sinks::sink {
   // The file may have been renamed: lines from now on go to the one that has its name now. Where
   // that cannot be opened, an error in the log says so, and the old file stays.
   void reopen();
+  // Waits for the last reopen(). Returns why it has failed, or an empty string.
+  std::string wait_reopened(std::chrono::milliseconds timeout);
 
   // False: something that was logged before is not written after all that time.
   bool wait_written(std::chrono::milliseconds timeout);
@@ -63,7 +65,8 @@ class LogSink final : public spdlog::sinks::sink {
   // False: it is no use to try again.
   bool wait_to_retry(int error);
   void switch_files();
-  void open_again(const std::string& file);
+  // Returns why it has failed, or an empty string.
+  std::string open_again(const std::string& file);
 
   Mutex mutex_;
   Doorbell work_;                    // for the thread
@@ -75,6 +78,8 @@ class LogSink final : public spdlog::sinks::sink {
   int next_descriptor_ LV_GUARDED_BY(mutex_) =
       -1;  // of a file that was opened, until the thread takes it
   bool reopen_ LV_GUARDED_BY(mutex_) = false;
+  bool is_reopening_ LV_GUARDED_BY(mutex_) = false;
+  std::string reopen_failure_ LV_GUARDED_BY(mutex_);
   bool ending_ LV_GUARDED_BY(mutex_) = false;
   std::atomic<std::uint64_t> logged_{0};   // lines
   std::atomic<std::uint64_t> settled_{0};  // of these, written or given up

@@ -168,6 +168,15 @@ void reopen_log() {
   if (LogSink* audit = logs->own_audit_sink) audit->reopen();
 }
 
+std::string reopen_log_and_wait() {
+  constexpr std::chrono::seconds kTimeout{10};
+  if (logs == nullptr) return "";
+  reopen_log();
+  std::string failure = logs->sink->wait_reopened(kTimeout);
+  LogSink* audit = logs->own_audit_sink;
+  return failure.empty() && audit != nullptr ? audit->wait_reopened(kTimeout) : failure;
+}
+
 void flush_log() {
   if (logs == nullptr) return;
   logs->limit->flush();

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <string>
+
 #include "config/settings.h"
 #include "server/runtime/process/recent_lines.h"
 
@@ -16,6 +18,8 @@ void set_up_logging(const config::LogSettings& settings);
 void set_log_levels(const config::LogSettings& settings);
 // The log's file may have been renamed: what is logged from now on goes to the one of its name.
 void reopen_log();
+// The same, but blocks until it is done. Returns why it has failed, or an empty string.
+std::string reopen_log_and_wait();
 // Waits until all that was logged is written, but not for ever.
 void flush_log();
 

@@ -15,7 +15,7 @@ namespace {
 sigset_t taken_signals() {
   sigset_t set;
   sigemptyset(&set);
-  for (const int signal : {SIGHUP, SIGINT, SIGTERM}) sigaddset(&set, signal);
+  for (const int signal : {SIGHUP, SIGINT, SIGTERM, SIGUSR1}) sigaddset(&set, signal);
   return set;
 }
 
@@ -51,7 +51,11 @@ void Signals::run() {
   while (true) {
     int signal = 0;
     sigwait(&taken, &signal);
-    if (signal == SIGHUP) reopen_log();
+    if (signal == SIGHUP || signal == SIGUSR1) reopen_log();
+    if (signal == SIGUSR1) {
+      spdlog::info("SIGUSR1 received, reopening the log files");
+      continue;
+    }
     const Lock lock(mutex_);
     if (leaves_ && signal == SIGHUP) return;
     if (receive_) {

@@ -7,16 +7,16 @@
 
 namespace leveret::server {
 
-// SIGHUP, SIGINT and SIGTERM for a process that serves. They are blocked in the thread that
-// constructs this, and so in all threads that it starts later; one thread waits for them. So there
-// is no moment at which they do what the system has them do, or nothing, as for process 1 of a
-// container.
+// SIGHUP, SIGINT, SIGTERM and SIGUSR1 for a process that serves. They are blocked in the thread
+// that constructs this, and so in all threads that it starts later; one thread waits for them. So
+// there is no moment at which they do what the system has them do, or nothing, as for process 1 of
+// a container.
 //
 // While nobody receives them, which is during the start, SIGINT and SIGTERM end the process with
 // exit code 0: nothing is served yet, and a start is as safe from its end as from a crash. SIGHUP
 // is kept for the receiver.
 //
-// SIGHUP also has the log's file opened again, at any time.
+// SIGHUP and SIGUSR1 reopen the log files, at any time. The receiver never gets SIGUSR1.
 class Signals {
  public:
   using Receive = std::function<void(int signal)>;

@@ -23,6 +23,7 @@
 #include "server/management/api/rate_samples.h"
 #include "server/management/statistics/totals.h"
 #include "server/runtime/loop/call.h"
+#include "server/runtime/process/logging.h"
 #include "server/runtime/process/processors.h"
 
 // The broker as a whole: overview, node, features, and the process.
@@ -343,6 +344,9 @@ HttpResponse control_process(Call& call) {
   const std::string& action = call["action"];
   if (action == "stop") {
     call.management.shut_down();
+  } else if (action == "rotate_logs") {
+    if (const std::string failure = reopen_log_and_wait(); !failure.empty())
+      throw ApiError::unavailable(failure);
   } else if (action == "reset") {
     if (call.node.serving)
       throw std::invalid_argument("the application must be stopped first, with stop_app");

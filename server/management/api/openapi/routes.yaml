@@ -526,7 +526,7 @@ Broker and cluster:
     409: Reload A node has refused the file, or does not answer.
   GET /api/process: {summary: Show the process ID and whether the broker serves clients, 200: Process}
   POST /api/process/{action}:
-    summary: Stop, start or reset the broker
+    summary: Stop, start or reset the broker, or reopen its log files
     description: Only `leveretctl` on the local socket may use this, so that a stolen password cannot stop or erase the broker.
     204: empty
     401: Error The request came over TCP.

@@ -95,6 +95,14 @@ void enable_feature_flag(const Invocation& call) {
 CommandGroup node_commands() {
   std::vector<Command> commands{
       reload_command(),
+      {.usage = "rotate_logs",
+       .summary = "Reopen the log files",
+       .description = "Run it after you have renamed the log file or the audit file. It reloads "
+                      "nothing, and fails if a file cannot be opened. The signal SIGUSR1 also "
+                      "reopens the files. Works only on the broker's host, without `--url`.",
+       .example = "rotate_logs",
+       .announcement = "Rotating logs for node {n}",
+       .run = control_process},
       {.usage = "await_startup",
        .summary = "Wait until the broker has started",
        .description = "Waits for at most `--timeout` seconds. Fails if the broker was stopped with "
