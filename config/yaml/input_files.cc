@@ -39,6 +39,10 @@ std::string remember_input(const std::string& key, const std::function<std::stri
   return recorded_inputs->emplace(key, read()).first->second;
 }
 
+std::set<std::string> recorded_paths() {
+  return recorded_inputs == nullptr ? std::set<std::string>() : paths_of(*recorded_inputs);
+}
+
 int store_inputs(const InputFiles& files) {
   std::ostringstream text;
   for (const auto& [key, contents] : files) text << std::quoted(key) << std::quoted(contents);

@@ -37,6 +37,8 @@ class InputRecorder {
 
 // Returns the recorded contents for `key`. If there are none, calls read() and records its result.
 std::string remember_input(const std::string& key, const std::function<std::string()>& read);
+// The paths that the recorder of this thread has so far.
+std::set<std::string> recorded_paths();
 
 // The environment variable that has the descriptor of store_inputs() in the next run.
 inline constexpr const char* kInputsVariable = "LEVERET_INHERITED_CONFIG_FD";

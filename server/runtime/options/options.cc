@@ -1,16 +1,19 @@
 #include "server/runtime/options/options.h"
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <map>
+#include <set>
 #include <string_view>
 #include <sys/stat.h>
 
 #include "config/rabbitmq/enabled_plugins.h"
 #include "config/rabbitmq/erlang_sources.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/yaml/input_files.h"
 #include "config/yaml/yaml_environment.h"
 #include "protocol/base/words.h"
 #include "server/runtime/options/environment.h"
@@ -128,6 +131,47 @@ void check_unread_files(const Options& options, config::Configuration* configura
   }
 }
 
+// The files in `directory` that look like a configuration and were not read, sorted by name.
+std::vector<std::string> unloaded_files(const std::filesystem::path& directory,
+                                        const Options& options) {
+  namespace fs = std::filesystem;
+  constexpr auto kSuffixes = std::to_array<std::string_view>({".yaml", ".yml", ".conf", ".json"});
+  std::set<std::string> used = config::recorded_paths();
+  used.insert({options.config_file, options.route_tests});
+  std::vector<std::string> found;
+  std::error_code ignored;
+  for (const fs::directory_entry& entry : fs::directory_iterator(directory, ignored)) {
+    const fs::path& file = entry.path();
+    const auto is_same = [&](const std::string& it) { return fs::equivalent(file, it, ignored); };
+    if (has_word(kSuffixes, file.extension().string()) &&
+        !file.filename().string().starts_with('.') && entry.is_regular_file(ignored) &&
+        entry.file_size(ignored) > 0 && std::ranges::none_of(used, is_same))
+      found.push_back(file);
+  }
+  std::ranges::sort(found);
+  return found;
+}
+
+// Unlike check_unread_files(), this only warns: such a file may belong to another program.
+void note_unloaded_files(const Options& options, config::Configuration* configuration) {
+  constexpr std::size_t kNamedMax = 5;
+  if (options.config_file != find_container_file()) return;
+  const char* named = named_config_file();
+  const std::filesystem::path own = named != nullptr ? named : kContainerFile;
+  const bool has_login = configuration->users_configured || configuration->default_login_given;
+  const bool reads_own = options.config_file == own && !configuration->is_empty;
+  // Beside a file in use, others are normal: tests of routes, or a directory that is shared.
+  if (reads_own && (has_login || own.parent_path().filename() != "leveret")) return;
+  std::vector<std::string> files = unloaded_files(own.parent_path(), options);
+  files.resize(std::min(files.size(), kNamedMax));
+  const std::string advice =
+      reads_own ? "Name it under `include` or `definitions` in " + own.string()
+                : "Rename it to " + own.filename().string() + ", name it in LEVERET_CONFIG_FILE";
+  for (const std::string& file : files)
+    configuration->add_finding("setting_ignored",
+                               file + " is not loaded. " + advice + ", or remove it");
+}
+
 // One listener takes the place of the plain ones, or if all have TLS, of those.
 void override_listeners(std::vector<config::Listener>& listeners, std::optional<std::uint16_t> port,
                         const std::optional<std::string>& address) {
@@ -206,6 +250,7 @@ void apply_surroundings(const Options& options, config::Configuration* configura
                         const std::vector<std::string>& followed) {
   if (options.container) check_unread_files(options, configuration);
   apply_environment(configuration, followed);
+  if (options.container) note_unloaded_files(options, configuration);
   for (config::VhostDefinition& vhost : configuration->definitions.vhosts)
     configuration->vhost_defaults.add_limits(&vhost);
   std::string main_file = configuration->from_rabbitmq_conf ? options.config_file : "";

@@ -89,6 +89,34 @@ def test_a_file_that_would_be_ignored_is_refused(tmp_path, monkeypatch, names, u
     assert run_leveret("--check-config").returncode == 0
 
 
+def test_a_file_that_is_not_loaded_gets_a_warning_and_a_finding(tmp_path, monkeypatch):
+    folder = tmp_path / "leveret"
+    folder.mkdir()
+    monkeypatch.setenv("LEVERET_CONFIG_FILE", str(folder / "leveret.yaml"))
+    for name in ("config.yaml", ".hidden.yaml", "ca.pem"):
+        (folder / name).write_text("queues: [jobs]")
+    warning = f"{folder}/config.yaml is not loaded"
+
+    def ctl(command):
+        return subprocess.run([binary().with_name("leveretctl"), "--data-dir", tmp_path / "data", command],
+                              capture_output=True, text=True, timeout=60, check=False).stdout
+
+    with running(tmp_path, "--container", "--bind", "127.0.0.1", "--port", "0") as one:
+        one.wait_start()
+        assert [warning in line for line in one.lines if "is not loaded" in line] == [True]
+        assert warning in ctl("attention")
+    (folder / "leveret.yaml").write_text("queues: [mail]")
+    with running(tmp_path, "--container", "--bind", "127.0.0.1", "--port", "0") as one:
+        one.wait_start()
+        assert warning in ctl("attention")
+        (folder / "leveret.yaml").write_text("include: config.yaml")
+        ctl("reload")
+        assert "jobs" in ctl("list_queues") and warning not in ctl("attention")
+    # Beside a file that has users, it may belong to another program.
+    (folder / "leveret.yaml").write_text("users: [{name: app, password: secret}]")
+    assert warning not in run_leveret("--check-config").stderr
+
+
 def test_a_typo_that_was_never_loaded_fails_the_check_but_not_the_probe(tmp_path, monkeypatch):
     monkeypatch.setenv("LEVERET_CONFIG_FILE", str(tmp_path / "leveret.yaml"))
     monkeypatch.setenv("LEVERET_DATA_DIR", str(tmp_path / "data"))
