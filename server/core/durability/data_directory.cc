@@ -72,6 +72,16 @@ std::string holder(int lock) {
   return pid > 0 ? fmt::format(", process {}", pid) : "";
 }
 
+// The status of a file that the broker has written, or else `of_directory`. In the container image
+// any user may write to the directory, so its owner need not be the broker's user.
+struct stat status_of_data(const std::string& directory, const struct stat& of_directory) {
+  for (const char* name : {"definitions.db", queue::store::kFormatFileName}) {
+    struct stat status {};
+    if (::lstat((directory + "/" + name).c_str(), &status) == 0) return status;
+  }
+  return of_directory;
+}
+
 }  // namespace
 
 DataDirectory::DataDirectory(std::string path, Purpose purpose, bool in_container)
@@ -95,16 +105,19 @@ DataDirectory::DataDirectory(std::string path, Purpose purpose, bool in_containe
         .warn("data directory {}: others may write to it, its mode is {:04o}", path_,
               now.st_mode & 07777);
   }
-  if (purpose == Purpose::kRepair && now.st_uid != ::geteuid()) {
+  const struct stat data = status_of_data(path_, now);
+  if (purpose == Purpose::kRepair && now.st_uid != ::geteuid() && data.st_uid != ::geteuid()) {
     fail(
         fmt::format("belongs to {}: only that user can repair it, since its broker must be able to "
                     "use the new files",
-                    user_name(now.st_uid)));
+                    user_name(data.st_uid)));
   }
   lock(purpose);
   // A broker of another user must be able to use a lock that root has created.
   if (purpose == Purpose::kInspect && lock_ >= 0 && ::geteuid() == 0) {
-    static_cast<void>(::fchown(lock_, now.st_uid, now.st_gid));
+    // Files that root has copied into place are usually given to the directory's owner next.
+    const struct stat& owner = data.st_uid == 0 ? now : data;
+    static_cast<void>(::fchown(lock_, owner.st_uid, owner.st_gid));
   }
   if (!serve) return;
   try {

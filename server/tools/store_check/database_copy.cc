@@ -1,17 +1,24 @@
 #include "server/tools/store_check/database_copy.h"
 
-#include <cerrno>
 #include <cstdlib>
+#include <stdexcept>
 #include <system_error>
 
 namespace leveret::server {
 
 CheckDirectory::CheckDirectory() {
-  std::string name = (std::filesystem::temp_directory_path() / "leveret-check-XXXXXX").string();
-  if (::mkdtemp(name.data()) == nullptr) {
-    throw std::system_error(errno, std::generic_category(), "cannot create " + name);
+  std::error_code unusable;
+  const std::filesystem::path usual = std::filesystem::temp_directory_path(unusable);
+  // A container with a read-only root file system can still write to /dev/shm.
+  for (const char* parent : {unusable ? "/tmp" : usual.c_str(), "/tmp", "/var/tmp", "/dev/shm"}) {
+    std::string name = std::filesystem::path(parent) / "leveret-check-XXXXXX";
+    if (::mkdtemp(name.data()) == nullptr) continue;
+    path_ = name;
+    return;
   }
-  path_ = name;
+  throw std::runtime_error(
+      "cannot create a temporary directory in $TMPDIR, /tmp, /var/tmp or /dev/shm; set TMPDIR to a "
+      "writable directory");
 }
 
 CheckDirectory::~CheckDirectory() {
@@ -31,6 +38,9 @@ void copy_with_log(const std::filesystem::path& from, const std::filesystem::pat
     if (error == std::errc::io_error) {
       result->damages.push_back({file, 0, 0, "read " + file + ": " + error.message()});
       fs::remove(to / file, error);
+    } else if (error == std::errc::no_space_on_device) {
+      throw std::runtime_error(to.parent_path().string() + " has no space for a copy of " + file +
+                               "; set TMPDIR to a writable directory with more space");
     } else if (error) {
       throw fs::filesystem_error("cannot copy", from / file, to, error);
     } else {

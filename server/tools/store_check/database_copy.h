@@ -20,7 +20,7 @@ struct DatabaseCheck {
   std::string refusal;  // why it cannot be read, which is no damage; "": it can
 };
 
-// A new directory in the system's directory for temporary files. The destructor removes it.
+// A new directory in the first writable directory for temporary files. The destructor removes it.
 class CheckDirectory {
  public:
   CheckDirectory();

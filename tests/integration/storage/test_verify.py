@@ -165,6 +165,34 @@ def test_data_that_can_only_be_read_is_checked_but_not_repaired(filled, tmp_path
         path.chmod(0o700)
 
 
+@pytest.mark.parametrize("folder", ["/proc", "/missing"])
+def test_the_check_needs_no_writable_tmpdir(filled, folder):
+    before = files(filled.data)
+    code, found = report(filled.data, env=os.environ | {"TMPDIR": folder})
+    assert (code, found["messages"], files(filled.data)) == (0, COUNT, before)
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="takes another user")
+def test_the_user_who_wrote_the_data_repairs_it_in_the_directory_of_another(filled, tmp_path):
+    program = shutil.copy(binary(), tmp_path)
+    for parent in filled.data.parents:
+        if parent != parent.parent and parent.stat().st_uid == os.geteuid():
+            parent.chmod(parent.stat().st_mode | 0o011)
+    path = journal(filled)
+    flip(path, path.read_bytes().index(body(17)) + 3)
+    for path in filled.data.iterdir():
+        os.chown(path, NOBODY, 0)
+    os.chown(filled.data, 999, 999)
+    filled.data.chmod(0o1777)
+    # A check by root must leave the lock to the user of the data.
+    assert report(filled.data)[0] == 1
+    code, _, said = tool(filled.data, "--repair", program=program, user=NOBODY - 1, group=0)
+    assert code == 2 and f"user {NOBODY}" in said and "only that user can repair it" in said
+    code, _, said = tool(filled.data, "--repair", program=program, user=NOBODY, group=0)
+    assert code == 0, said
+    assert report(filled.data)[0] == 0
+
+
 def test_a_configuration_that_cannot_be_read_is_not_taken_for_damage(filled, tmp_path):
     (tmp_path / "bad.yaml").write_text("listeners: {")
     assert tool(filled.data, "--config", str(tmp_path / "bad.yaml"), "--verify")[0] == 2
