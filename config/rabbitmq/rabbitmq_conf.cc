@@ -1,6 +1,7 @@
 #include "config/rabbitmq/rabbitmq_conf.h"
 
 #include <array>
+#include <filesystem>
 #include <string_view>
 #include <unistd.h>
 #include <utility>
@@ -8,6 +9,7 @@
 #include "config/rabbitmq/erlang_sources.h"
 #include "config/rabbitmq/rabbitmq_conf_leftovers.h"
 #include "config/rabbitmq/rabbitmq_conf_settings.h"
+#include "config/yaml/input_files.h"
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
@@ -127,6 +129,21 @@ void convert_log(ConfSettings& conf, YamlNode* root) {
     convert_log_level(conf.take("log." + area + ".level"), "logging.areas." + area, root);
 }
 
+// A relative path starts at the folder of the file. If nothing is there, it starts at the working
+// directory, as in RabbitMQ.
+YamlNode locate_definitions(const ConfSettings& conf, YamlNode path) {
+  namespace fs = std::filesystem;
+  if (path.text.empty() || path.text.starts_with('/') || path.text.starts_with('~')) return path;
+  const fs::path beside = fs::path(conf.name()).parent_path() / path.text;
+  path.text = remember_input("place " + beside.string(), [&] {
+    std::error_code ignored;
+    const bool is_missing = fs::symlink_status(beside, ignored).type() == fs::file_type::not_found;
+    return is_missing && fs::exists(path.text, ignored) ? fs::absolute(path.text).string()
+                                                        : path.text;
+  });
+  return path;
+}
+
 // True: the file loads definitions.
 bool convert_definitions(ConfSettings& conf, YamlNode* root) {
   const ConfSetting* source = conf.take("definitions.import_backend");
@@ -142,12 +159,12 @@ bool convert_definitions(ConfSettings& conf, YamlNode* root) {
     conf.variable(erlang->source);
     if (path != nullptr && path->value != erlang->path)
       conf.note(*path, "has no effect, because " + erlang->source + " names other definitions");
-    conf_set(root, "definitions", conf_scalar(erlang->path, {}));
+    conf_set(root, "definitions", locate_definitions(conf, conf_scalar(erlang->path, {})));
     return true;
   }
   if (source != nullptr && path == nullptr)
     conf.fail(*source, "names no definitions. Set definitions.local.path, or remove the key.");
-  conf_copy(root, "definitions", path);
+  if (path != nullptr) conf_set(root, "definitions", locate_definitions(conf, conf_scalar(*path)));
   return path != nullptr;
 }
 

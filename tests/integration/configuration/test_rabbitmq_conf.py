@@ -5,6 +5,7 @@ import signal
 import amqp_wire
 import pytest
 from conf_broker import PLAIN_LISTENER, ConfBroker, check_config, conf_broker
+from daemon import binary
 from process import running
 
 VALID = "configuration is valid"
@@ -204,3 +205,17 @@ def test_a_reload_ends_a_session_only_if_the_password_changed(tmp_path):
             one.process.process.send_signal(signal.SIGHUP)
             one.process.wait_line("configuration reloaded")
             assert one.request(login=None, Cookie=cookie).status == status
+
+
+def test_relative_definitions_are_beside_the_file_or_else_in_the_working_directory(tmp_path, monkeypatch):
+    folder = tmp_path / "etc"
+    folder.mkdir()
+    monkeypatch.setenv("LEVERET_BINARY", str(binary().resolve()))
+    monkeypatch.chdir(tmp_path)
+    conf = "load_definitions = all.json\n"
+    code, output = check_config(folder, conf)
+    assert code == 1 and f"{folder}/all.json" in output
+    for place in (tmp_path, folder):
+        (place / "all.json").write_text(f'{{"queues": [{{"name": "in-{place.name}", "vhost": "/"}}]}}')
+        with conf_broker(folder, conf + "default_user = app\ndefault_pass = secret\n") as one:
+            assert one.request(f"queues/%2F/in-{place.name}", "app:secret").status == 200
