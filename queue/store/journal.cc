@@ -316,6 +316,7 @@ void Journal::raise_format(std::uint32_t format) {
   format_ = format;
   is_format_pending_ = true;
   disk_.note_format(format);
+  if (options_.on_format_raised) options_.on_format_raised(format);
   write_notes();
 }
 

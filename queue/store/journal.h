@@ -39,6 +39,8 @@ class Journal {
     std::uint64_t reserve_bytes = 0;
     // See raise_format().
     std::uint32_t format = kFirstFormat;
+    // Gets the new format, on any thread. It must not call the journal.
+    std::function<void(std::uint32_t)> on_format_raised = nullptr;
   };
 
   // `first_file`: greater than that of any journal file on the disk, and these are durable.

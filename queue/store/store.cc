@@ -56,11 +56,12 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
         recovered_.journal_format = std::max(recovered_.journal_format, kTrailerFormat);
     }
   }
-  journal_ =
-      std::make_unique<Journal>(disk_,
-                                Journal::Options{options_.journal_file_bytes, options_.random,
-                                                 options_.reserve_bytes, recovered_.journal_format},
-                                recovered_.next_journal_file);
+  reported_format_ = std::max(segments_.format(), recovered_.journal_format);
+  journal_ = std::make_unique<Journal>(
+      disk_,
+      Journal::Options{options_.journal_file_bytes, options_.random, options_.reserve_bytes,
+                       recovered_.journal_format, std::bind_front(&Store::report_format, this)},
+      recovered_.next_journal_file);
   budget_ = std::make_unique<DiskBudget>(disk_, *journal_, options_.journal_file_bytes);
   segments_.set_budget(*budget_);
   store_clock_ =
@@ -85,6 +86,13 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
 }
 
 Store::~Store() = default;
+
+void Store::report_format(std::uint32_t format) {
+  std::uint32_t before = reported_format_;
+  while (before < format && !reported_format_.compare_exchange_weak(before, format)) {
+  }
+  if (before < format && options_.on_format_raised) options_.on_format_raised(format);
+}
 
 bool Store::allow_trailers() {
   return journal_->allow_format(kTrailerFormat, /*is_urgent=*/true);
@@ -438,6 +446,7 @@ void Store::write_state() {
   // Another program may be filling the disk, and would take the space that has just been freed.
   if (budget_->is_full()) journal_->prepare();
   journal_->note_saved(saved.number);
+  report_format(saved.format);
 }
 
 }  // namespace leveret::queue::store

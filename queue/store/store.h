@@ -52,6 +52,8 @@ class Store {
     std::function<void(const Damage&)> on_damage;             // any thread
     std::function<void(const std::string&)> on_disk_trouble;  // any thread; nothing is lost
     StoreClock::OnStep on_clock_step = nullptr;
+    // Gets each format that the store begins to use, once; any thread. It must not call the store.
+    std::function<void(std::uint32_t)> on_format_raised = nullptr;
   };
 
   // Reads what the disk holds. Throws StoreError if it must not be touched.
@@ -133,6 +135,7 @@ class Store {
   void fail(const std::string& what);
   // Something could not be written: tells of a full disk, and ends the store otherwise.
   void take_error(const DiskError& error);
+  void report_format(std::uint32_t format);
 
   Disk& disk_;
   const Clock& clock_;
@@ -149,6 +152,7 @@ class Store {
   std::vector<QueueStore*> loops_;
   std::vector<std::function<void(std::function<void()>)>> posts_;
 
+  std::atomic<std::uint32_t> reported_format_{kFirstFormat};
   std::atomic<bool> claimed_{false};
   std::atomic<bool> save_posted_{false};
   std::atomic<bool> saving_{false};

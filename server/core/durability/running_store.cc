@@ -1,6 +1,7 @@
 #include "server/core/durability/running_store.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <chrono>
 #include <map>
@@ -86,6 +87,16 @@ std::vector<std::string> find_deleted_stream_heads(const std::vector<std::string
   return deleted;
 }
 
+void log_raised_format(std::uint32_t format) {
+  // The first release that reads each format, from kFirstFormat on.
+  constexpr std::array kReleases{"0.1.0", "0.3.0", "0.3.0", "0.4.0", "0.5.0", "0.5.0"};
+  static_assert(kReleases.size() == queue::store::kFormatVersion);
+  log_of(LogArea::kStore)
+      .info(
+          "the store format is raised to {}; releases earlier than {} can no longer open this data",
+          format, kReleases.at(format - queue::store::kFirstFormat));
+}
+
 }  // namespace
 
 RunningStore::RunningStore(Loops& loops, const std::string& directory,
@@ -133,6 +144,7 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
         .warn("the system clock was set {} by {} s; delays and TTLs continue unchanged",
               step_ms > 0 ? "forward" : "back", std::abs(step_ms) / 1000);
   };
+  options.on_format_raised = log_raised_format;
   options.on_disk_trouble = [](const std::string& what) {
     log_of(LogArea::kStore).warn("{}; trying again later", what);
   };
