@@ -27,6 +27,20 @@ std::string random_word() {
   return encode_base64url(bytes);
 }
 
+// Identifies the user namespace of this process, outside of which its user IDs mean other users.
+ino_t user_namespace() {
+  struct stat status {};
+  return ::stat("/proc/self/ns/user", &status) == 0 ? status.st_ino : 0;
+}
+
+// Reads the rest of the control file. Earlier releases have not written it.
+bool names_broker_user(std::istream& file, uid_t user) {
+  uid_t broker_user = 0;
+  ino_t broker_namespace = 0;
+  return file >> broker_user >> broker_namespace && broker_user == user &&
+         broker_namespace == user_namespace();
+}
+
 // `attach`: bind or connect.
 bool attach_to(int descriptor, const std::string& name,
                int (*attach)(int, const sockaddr*, socklen_t)) {
@@ -50,7 +64,8 @@ LocalSocket listen_locally(const std::string& data_dir, const SpaceLender& lend)
   if (!attach_to(local.descriptor, name, ::bind) || ::listen(local.descriptor, SOMAXCONN) != 0) {
     give_up_socket(local.descriptor, errno, "cannot listen on a local socket");
   }
-  const std::string line = name + " " + local.key + "\n";
+  const std::string line = name + " " + local.key + " " + std::to_string(::geteuid()) + " " +
+                           std::to_string(user_namespace()) + "\n";
   int error = 0;
   const auto write = [&] {
     remove_control_file(data_dir);
@@ -80,11 +95,13 @@ LocalSocket connect_locally(const std::string& data_dir) {
   if (!attach_to(local.descriptor, name, ::connect))
     give_up_socket(local.descriptor, errno, nobody);
   // Any process can take the socket name of a broker that was killed, and would then receive
-  // passwords. So the owner of the socket is checked.
+  // passwords. So the owner of the socket is checked. Some mounts show another owner for the
+  // file than the broker's user, so the file also names that user.
   ucred owner{};
   socklen_t size = sizeof owner;
   if (::getsockopt(local.descriptor, SOL_SOCKET, SO_PEERCRED, &owner, &size) != 0 ||
-      (owner.uid != status.st_uid && owner.uid != ::geteuid())) {
+      (owner.uid != status.st_uid && owner.uid != ::geteuid() &&
+       !names_broker_user(file, owner.uid))) {
     give_up_socket(local.descriptor, EPERM, nobody);
   }
   return local;

@@ -5,10 +5,10 @@
 #include <string>
 
 // The socket by which leveretctl reaches a broker on this host without a password. The broker
-// listens on an abstract Unix socket, and writes its name and a key to `control.lock` in the data
-// directory. A user who can read the data directory can therefore manage the broker. Unlike a
-// socket file, this has no limit on the length of the path, and does not disturb programs that copy
-// the data.
+// listens on an abstract Unix socket, and writes its name, a key and its own user ID to
+// `control.lock` in the data directory. A user who can read the data directory can therefore manage
+// the broker. Unlike a socket file, this has no limit on the length of the path, and does not
+// disturb programs that copy the data.
 
 namespace leveret::server {
 
