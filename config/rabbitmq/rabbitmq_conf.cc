@@ -10,6 +10,7 @@
 #include "config/rabbitmq/rabbitmq_conf_leftovers.h"
 #include "config/rabbitmq/rabbitmq_conf_settings.h"
 #include "config/yaml/input_files.h"
+#include "config/yaml/setting_warnings.h"
 #include "config/yaml/yaml_scalar.h"
 #include "protocol/base/spelling.h"
 #include "protocol/base/words.h"
@@ -270,6 +271,16 @@ void note_unusual_spaces(ConfSettings& conf) {
   }
 }
 
+// Only a value from a variable or a file can have one.
+void note_line_breaks_in_secrets(ConfSettings& conf) {
+  for (const ConfSetting* setting : conf.rest()) {
+    const std::string& key = setting->key;
+    if ((key.ends_with("pass") || key.ends_with("password") || key.ends_with("secret")) &&
+        ends_with_line_break(setting->value))
+      conf.note(*setting, kLineBreakInSecret);
+  }
+}
+
 }  // namespace
 
 bool has_settings_elsewhere(const std::string& name) {
@@ -282,6 +293,7 @@ RabbitmqConf parse_rabbitmq_conf(const std::string& text, const std::string& nam
   ConfSettings conf(text, name, files, notices);
   RabbitmqConf result;
   note_unusual_spaces(conf);
+  note_line_breaks_in_secrets(conf);
   convert_limits(conf, &result.root);
   convert_log(conf, &result.root);
   convert_network(conf, &result.root);

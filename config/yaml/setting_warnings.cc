@@ -48,6 +48,11 @@ void check_secrets(std::string_view key, const YamlValue& value,
   } else if (node.kind == YamlNode::Kind::kMap) {
     for (const auto& [name, inner] : value.entries()) check_secrets(name, inner, notices);
   }
+  if (same_spelling(key, "password_env")) {
+    const char* password = std::getenv(node.text.c_str());
+    if (password != nullptr && ends_with_line_break(password))
+      notices->push_back(value.located("the variable " + node.text + " " + kLineBreakInSecret));
+  }
   std::string_view secret;
   if (key.ends_with("password") || key.ends_with("secret")) secret = node.text;
   if (const std::size_t at = node.text.rfind('@');
@@ -108,8 +113,8 @@ void check_unused_sections(const YamlFields& top, const Settings& settings,
 
 void warn_about_settings(const YamlFields& top, Configuration* configuration) {
   std::vector<std::string>* notices = &configuration->notices;
-  for (const char* key : {"users", "auth", "tls", "management", "cluster", "replication", "mqtt",
-                          "stomp", "amqp10", "shovels", "federation_upstreams"}) {
+  for (const char* key : {"users", "auth", "tls", "management", "metrics", "cluster", "replication",
+                          "mqtt", "stomp", "amqp10", "shovels", "federation_upstreams"}) {
     if (const auto section = top.find(key)) check_secrets(key, *section, notices);
   }
   if (const auto limits = top.find("limits"))

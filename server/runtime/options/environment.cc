@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "config/model/password.h"
+#include "config/yaml/setting_warnings.h"
 #include "config/yaml/yaml_environment.h"
 #include "config/yaml/yaml_users.h"
 #include "protocol/base/words.h"
@@ -177,6 +178,8 @@ void apply_environment(config::Configuration* configuration,
                            " is empty; set a password, or unset the variable to have the password "
                            "guest");
   }
+  if (config::ends_with_line_break(password.value))
+    notices.push_back(password.variable + " " + config::kLineBreakInSecret);
   for (const Given& name : {user, vhost}) {
     if (name.value.size() > protocol::kShortStringMax) {
       throw EnvironmentError(name.variable + " gives a name of " +
