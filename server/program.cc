@@ -257,7 +257,8 @@ int check_config(const Options& options) {
   }
   if (options.config_file.empty())
     std::fputs("no file was checked; name one with --config FILE\n", stderr);
-  std::puts("configuration is valid");
+  std::puts(options.config_file.empty() ? "the built-in configuration is valid"
+                                        : "configuration is valid");
   return 0;
 }
 

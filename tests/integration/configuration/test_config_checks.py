@@ -1,8 +1,10 @@
 """Checks before a deployment: --check-config with its options, included files, and --test-routes."""
 import re
+import subprocess
 
 import pytest
 from conf_broker import check_config
+from daemon import binary
 
 VALID = (0, "configuration is valid\n")
 QUEUE = "queues: [{name: q, arguments: {%s}}]\n"
@@ -196,3 +198,10 @@ def test_route_tests(check, tmp_path, tests, code, parts):
     (tmp_path / "tests.yaml").write_text(tests)
     result, output = check(TOPOLOGY, "--test-routes", tmp_path / "tests.yaml")
     assert result == code and all(part in output for part in parts), output
+
+
+def test_a_check_without_a_file_says_what_it_has_checked():
+    for options, expected in (([], (0, "the built-in configuration is valid\n")), (["--strict"], (1, ""))):
+        result = subprocess.run([binary(), "--check-config", *options], capture_output=True, text=True, timeout=60,
+                                check=False)
+        assert (result.returncode, result.stdout) == expected and "no file was checked" in result.stderr
