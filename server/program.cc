@@ -257,8 +257,9 @@ int check_config(const Options& options) {
   }
   if (options.config_file.empty())
     std::fputs("no file was checked; name one with --config FILE\n", stderr);
-  std::puts(options.config_file.empty() ? "the built-in configuration is valid"
-                                        : "configuration is valid");
+  std::puts(!configuration.skipped.empty() ? "the configuration loads, but entries are skipped"
+            : options.config_file.empty()  ? "the built-in configuration is valid"
+                                           : "configuration is valid");
   return 0;
 }
 

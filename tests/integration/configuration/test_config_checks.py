@@ -157,6 +157,7 @@ def test_definitions_stays_lenient_and_names_the_files_that_it_skips(check, team
     for path, warning in (("teams", "name it under `include`"), ("teams/a.yaml", "it is left out")):
         code, output = check(f"definitions: {path}")
         assert code == 0 and warning in output, output
+    assert "entries are skipped" in output and "is valid" not in output
 
 
 TOPOLOGY = """vhosts: [/, v]
