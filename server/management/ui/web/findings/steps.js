@@ -88,8 +88,9 @@ function clientStep(it) {
  */
 function objectSteps(it) {
   const { vhost, name } = it;
-  if (/^(reload_failed|reload_pending|change_held|file_not_applied)$/.test(it.trouble)) return configurationFileLink();
-  if (it.trouble === 'config_drift') return false;
+  if (/^(reload_(failed|pending)|change_held|file_not_applied|entry_skipped)$/.test(it.trouble))
+    return configurationFileLink();
+  if (/^(config_drift|left_file|file_replaced)$/.test(it.trouble)) return false;
   if (it.kind === 'queue') return queueSteps(it);
   if (it.kind === 'limit') return hasTag('administrator') && open('step.vhost', 'vhost', { name: vhost });
   if (it.kind === 'node') return nodeStep(it);

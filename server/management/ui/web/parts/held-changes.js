@@ -22,11 +22,5 @@ export const notInForce = ({ held = [] }) =>
   held.length > 0 &&
   section(
     'file.not_in_force',
-    h(
-      'div',
-      { class: 'note warning' },
-      t('file.not_in_force_about', { n: held.length }),
-      heldChangeList(held),
-      bar(configurationFileLink()),
-    ),
+    h('div', { class: 'note warning' }, heldChangeList(held), bar(configurationFileLink())),
   );

@@ -37,7 +37,7 @@ export const hasAction = (nodes, action) => nodes.some(({ plan }) => plan.some((
  * @param {PlanRow} row
  */
 const withoutCounts = ({ action, text }) =>
-  action === 'warning' ? text.replace(/\d[\d.,]*( messages?)?/g, '#') : text.replace(/(up to )?\d+ messages?\b/g, '#');
+  text.replace(action === 'warning' ? /\d[\d.,]*( messages?)?/g : /(up to )?\d+ messages?\b|drop \d+ bytes/g, '#');
 
 /**
  * Says whether two plans make the same changes. Message counts, and which clients are connected, do not matter.
