@@ -87,8 +87,13 @@ DeadLetterFate try_dead_letters(const std::string& queue, const Backlog& backlog
     for (const std::string& it : (planned.queues.empty() ? today : planned).queues)
       fate.arrivals[it] += amount;
     if (today.queues.empty()) return;
-    if (planned.queues.empty()) fate.lost += amount.messages;
-    if (!with_old_settings.queues.empty()) return;
+    const auto is_worse = [&](const RoutePath& path) {
+      return path.queues.empty() ||
+             (path.queues != today.queues && std::ranges::none_of(path.queues, after.has_room) &&
+              std::ranges::any_of(today.queues, before.has_room));
+    };
+    if (is_worse(planned)) fate.lost += amount.messages;
+    if (!is_worse(with_old_settings)) return;
     fate.lost_with_old_settings += amount.messages;
     fate.needed.add(today);
   };

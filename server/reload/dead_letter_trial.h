@@ -12,13 +12,14 @@ namespace leveret::server {
 struct DeadLetterWay {
   PlannedRoutes& routes;
   const config::QueueSettings& settings;
-  const RoutePath& reachable;  // a result of PlannedRoutes::load()
+  const RoutePath& reachable;                              // a result of PlannedRoutes::load()
+  std::function<bool(const std::string& queue)> has_room;  // for the whole backlog
 };
 
 // What would become of a queue's waiting messages as dead letters.
 struct DeadLetterFate {
   // Messages that can expire, that reach a queue today, and that would reach none: with the new
-  // settings, and with the old ones.
+  // settings, and with the old ones. So do those that would leave a queue with room for a full one.
   std::uint64_t lost = 0, lost_with_old_settings = 0;
   RoutePath needed;  // where the latter go today
   // Every message would reach a queue for which can_keep() holds.

@@ -10,10 +10,21 @@
 namespace leveret::server {
 namespace {
 
+constexpr const char* kWithArriving = ", counting those that wait for a TTL or a delay";
+
 // Whether consumers take each message long before this TTL ends.
 bool is_consumed_in_time(const Backlog& backlog, std::int64_t age_ms, std::int64_t ttl_ms) {
   constexpr std::int64_t kTtlMargin = 10;
   return backlog.is_flowing && age_ms < ttl_ms / kTtlMargin;
+}
+
+// Such a step of the TTL is usually a mistake, as with 10s for 10h.
+bool is_wrong_unit(const QueueForecast& queue) {
+  constexpr std::int64_t kShortTtlMs = 600'000;
+  constexpr std::int64_t kWrongUnitFactor = 50;
+  const std::int64_t ttl_ms = config::kMessageTtlLimit.of(queue.after.settings);
+  return ttl_ms < kShortTtlMs &&
+         ttl_ms * kWrongUnitFactor <= config::kMessageTtlLimit.of(queue.before.settings);
 }
 
 // Whether a new message would expire before the present backlog has gone.
@@ -21,12 +32,8 @@ bool expires_behind(const Backlog& backlog, const QueueForecast& queue) {
   const std::int64_t ttl_ms = config::kMessageTtlLimit.of(queue.after.settings);
   if (backlog.ready == 0 || is_consumed_in_time(backlog, queue.age_ms, ttl_ms)) return false;
   constexpr std::int64_t kSoonMs = 5000;
-  if (std::max(queue.age_ms, backlog.drain_ms) + kSoonMs >= ttl_ms) return true;
-  // A young backlog does not show how long it will stay. But such a step is usually a wrong unit.
-  constexpr std::int64_t kShortTtlMs = 600'000;
-  constexpr std::int64_t kWrongUnitFactor = 50;
-  return ttl_ms < kShortTtlMs &&
-         ttl_ms * kWrongUnitFactor <= config::kMessageTtlLimit.of(queue.before.settings);
+  // A young backlog does not show how long it will stay, so the size of the step counts too.
+  return std::max(queue.age_ms, backlog.drain_ms) + kSoonMs >= ttl_ms || is_wrong_unit(queue);
 }
 
 // Whether messages may leave the queue as dead letters without a consumer's doing.
@@ -61,6 +68,13 @@ LossPredictor::LossPredictor(const Control& control, const config::Configuration
           last.applied.held_discard_bytes.value_or(last.settings.discarded.max_bytes)),
       changes_(control, plan) {
   const PlannedQueues planned(control, plan);
+  const auto only_file = [&control](const config::Configuration& file) {
+    config::Catalog policies;
+    for (const auto& it : file.definitions.policies) policies.policies.put(it);
+    for (const auto& it : file.definitions.operator_policies) policies.operator_policies.put(it);
+    return Policies(policies, file, control.store_time_shift);
+  };
+  const Policies file_before = only_file(last), file_after = only_file(plan.configuration);
   const auto add_queue = [&](const PlanName& name) -> Queue* {
     if (const auto known = queues_.find(name); known != queues_.end()) return &known->second;
     const auto after = planned.after(name);
@@ -69,6 +83,13 @@ LossPredictor::LossPredictor(const Control& control, const config::Configuration
     Queue& queue = queues_[name];
     queue.after = *after;
     queue.before = planned.before(name).value_or(*after);
+    // A run-time policy may hide a hold for a while. The hold must be there when that policy goes.
+    if (record != nullptr && file_before.holds().contains(name) &&
+        queue.before.settings == queue.after.settings) {
+      const Vhost& vhost = *control.vhosts.find(name.first);
+      queue.before = file_before.in_force(vhost, name.second, *record->from_arguments);
+      queue.after = file_after.in_force(vhost, name.second, planned.arguments_after(name));
+    }
     queue.is_durable =
         record != nullptr ? record->durable && !record->exclusive : planned.declared(name)->durable;
     queue.has_tighter_arguments =
@@ -97,7 +118,8 @@ LossPredictor::LossPredictor(const Control& control, const config::Configuration
     queue->reachable_before = &routes.before.load(vhost, old);
     queue->reachable_after = &routes.after.load(vhost, fresh);
     queue->reachable_with_old_settings = &routes.after.load(vhost, old);
-    for (const RoutePath* path : {queue->reachable_before, queue->reachable_after}) {
+    for (const RoutePath* path :
+         {queue->reachable_before, queue->reachable_after, queue->reachable_with_old_settings}) {
       if (!known_paths.insert(path).second) continue;
       for (const std::string& target : path->queues) add_queue({name.first, target});
     }
@@ -138,6 +160,17 @@ bool LossPredictor::can_keep(const PlanName& target, const MessageAmount& more) 
          ((!it.message_ttl_ms && !it.expires_ms) || backlog_of(target).is_flowing);
 }
 
+// A queue with consumers, or with a dead-letter route of its own, passes the messages on.
+bool LossPredictor::has_room(const PlanName& target, const config::QueueSettings& settings,
+                             const MessageAmount& more) const {
+  MessageAmount all = backlog_of(target).all;
+  all += more;
+  return backlog_of(target).is_flowing ||
+         (settings.dead_letter_exchange && settings.overflow != config::Overflow::kRejectPublish) ||
+         (std::cmp_less_equal(all.messages, config::kLengthLimit.of(settings)) &&
+          std::cmp_less_equal(all.bytes, config::kBytesLimit.of(settings)));
+}
+
 bool LossPredictor::changes_exchange(const PlanName& exchange) const {
   const Routes& routes = routes_.at(exchange.first);
   const ExchangeRecord* before = routes.before.exchange(exchange.second);
@@ -157,11 +190,12 @@ bool LossPredictor::changes_path(const std::string& vhost, const RoutePath& path
          });
 }
 
-bool LossPredictor::lowers_length_on(const std::string& vhost, const RoutePath& path) {
+bool LossPredictor::lowers_limit_on(const std::string& vhost, const RoutePath& path) {
   const auto [at, is_new] = narrowed_paths_.try_emplace(&path);
   if (!is_new) return at->second;
   return at->second = std::ranges::any_of(path.queues, [&](const std::string& name) {
-           return lowers_length(queues_.at({vhost, name}));
+           const Queue& it = queues_.at({vhost, name});
+           return config::is_tighter(it.before.settings, it.after.settings);
          });
 }
 
@@ -175,15 +209,22 @@ void LossPredictor::review_dead_letters(const PlanName& name, Queue& queue) {
       (has_new_route || changes_path(vhost, *queue.reachable_before)) && may_expire(backlog, fresh);
   const bool may_overflow_others =
       (fresh.delays || (fresh.message_ttl_ms && backlog.consumers == 0)) &&
-      (lowers_length_on(vhost, *queue.reachable_before) ||
-       lowers_length_on(vhost, *queue.reachable_after));
+      (lowers_limit_on(vhost, *queue.reachable_before) ||
+       lowers_limit_on(vhost, *queue.reachable_after));
   const bool has_lower_limit = lowers_length(queue) || config::shortens_ttl(old, fresh);
   if (!may_lose_route && !may_overflow_others && !has_lower_limit) return;
   Routes& routes = routes_.at(vhost);
+  const auto room_with = [&](config::EffectiveQueue QueueForecast::*side) {
+    return [&, side](const std::string& target) {
+      return has_room({vhost, target}, (queues_.at({vhost, target}).*side).settings, backlog.all);
+    };
+  };
   const DeadLetterFate fate = try_dead_letters(
-      name.second, backlog, {routes.before, old, *queue.reachable_before},
-      {routes.after, fresh, *queue.reachable_after},
-      {routes.after, old, *queue.reachable_with_old_settings}, [&](const std::string& target) {
+      name.second, backlog,
+      {routes.before, old, *queue.reachable_before, room_with(&Queue::before)},
+      {routes.after, fresh, *queue.reachable_after, room_with(&Queue::after)},
+      {routes.after, old, *queue.reachable_with_old_settings, room_with(&Queue::after)},
+      [&](const std::string& target) {
         return can_keep({vhost, target}, backlog.all);
       });
   queue.keeps_dead_letters = has_lower_limit && fate.is_kept;
@@ -198,7 +239,8 @@ void LossPredictor::review_dead_letters(const PlanName& name, Queue& queue) {
   if (has_new_route)
     add_danger(name, queue, {config::kDeadLetterKeys.begin(), config::kDeadLetterKeys.end()},
                describe_dead_letter_route(old), describe_dead_letter_route(fresh),
-               "would leave " + count_of_messages(fate.lost) + " without a dead-letter route");
+               "would leave " + count_of_messages(fate.lost) +
+                   " without a dead-letter queue that has room");
   add_lost_routes(name, fate.lost_with_old_settings, fate.needed);
 }
 
@@ -230,10 +272,13 @@ void LossPredictor::add_lost_routes(const PlanName& queue, std::uint64_t count,
 
 void LossPredictor::review_limits(const PlanName& name, const Queue& queue) {
   const Backlog& backlog = backlog_of(name);
-  if (backlog.all.messages == 0) return;
   const config::QueueSettings& old = queue.before.settings;
   const config::QueueSettings& fresh = queue.after.settings;
-  const std::string messages = count_of_messages(backlog.all.messages);
+  // Nothing will take the messages that are on their way here.
+  const std::uint64_t arriving = backlog.consumers == 0 ? queue.arriving.messages : 0;
+  if (backlog.all.messages + arriving == 0) return;
+  const std::string messages =
+      count_of_messages(backlog.all.messages + arriving) + (arriving > 0 ? kWithArriving : "");
   const auto add = [&](const config::QueueLimit& limit, const std::string& effect) {
     if (limit.is_lowered(old, fresh))
       add_danger(name, queue, {limit.key}, limit.describe(old), limit.describe(fresh), effect);
@@ -244,7 +289,7 @@ void LossPredictor::review_limits(const PlanName& name, const Queue& queue) {
     add_danger(name, queue, {strategy, exchange, key, config::kOverflowKey}, "at-least-once",
                "at-most-once", "could drop the dead letters of " + messages);
   }
-  if (backlog.consumers == 0) add(config::kExpiresLimit, "would shorten the life of " + messages);
+  if (!backlog.is_flowing) add(config::kExpiresLimit, "would shorten the life of " + messages);
   add(config::kAgeLimit, "would shorten the life of " + messages);
   if (queue.keeps_dead_letters || !config::kMessageTtlLimit.is_lowered(old, fresh)) return;
   // The file may uncover a run-time policy, under which no message keeps its deadline.
@@ -252,6 +297,8 @@ void LossPredictor::review_limits(const PlanName& name, const Queue& queue) {
     add(config::kMessageTtlLimit, "would shorten the life of " + messages);
   } else if (expires_behind(backlog, queue)) {
     add(config::kMessageTtlLimit, "would let new messages expire behind " + messages);
+  } else if (arriving > 0 && !fresh.dead_letter_exchange && is_wrong_unit(queue)) {
+    add(config::kMessageTtlLimit, "would shorten the life of " + messages);
   }
 }
 
@@ -262,6 +309,11 @@ void LossPredictor::review_length(const PlanName& name, const Queue& queue) {
   MessageAmount all = backlog_of(name).all;
   all += queue.arriving;
   const bool stops_refusing = old.overflow != fresh.overflow;
+  // A queue that refuses messages is often exactly full. The next one would push a waiting one out.
+  const bool counts_next = stops_refusing && all.messages > 0 &&
+                           !config::kLengthLimit.is_lowered(old, fresh) &&
+                           !config::kBytesLimit.is_lowered(old, fresh);
+  if (counts_next) all += {1, all.bytes / all.messages};
   for (const auto& [limit, amount] :
        {std::pair(config::kLengthLimit, all.messages), std::pair(config::kBytesLimit, all.bytes)}) {
     if (std::cmp_less_equal(amount, limit.of(fresh))) continue;
@@ -269,7 +321,8 @@ void LossPredictor::review_length(const PlanName& name, const Queue& queue) {
     std::string effect =
         "would drop " + (limit.key == config::kLengthLimit.key ? count_of_messages(excess)
                                                                : fmt::format("{} bytes", excess));
-    if (queue.arriving.messages > 0) effect += ", counting those that wait for a TTL or a delay";
+    if (counts_next) effect += " at the next publish";
+    if (queue.arriving.messages > 0) effect += kWithArriving;
     if (backlog_of(name).ready < backlog_of(name).all.messages &&
         fresh.type != config::QueueType::kStream)
       effect += ", counting the unacked ones as if requeued";

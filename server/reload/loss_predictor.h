@@ -64,9 +64,11 @@ class LossPredictor {
 
   const Backlog& backlog_of(const PlanName& queue) const;
   bool can_keep(const PlanName& target, const MessageAmount& more) const;
+  bool has_room(const PlanName& target, const config::QueueSettings& settings,
+                const MessageAmount& more) const;
   bool changes_exchange(const PlanName& exchange) const;
   bool changes_path(const std::string& vhost, const RoutePath& path);
-  bool lowers_length_on(const std::string& vhost, const RoutePath& path);
+  bool lowers_limit_on(const std::string& vhost, const RoutePath& path);
   void review_dead_letters(const PlanName& name, Queue& queue);
   void add_lost_routes(const PlanName& queue, std::uint64_t count, const RoutePath& needed);
   void review_limits(const PlanName& name, const Queue& queue);
@@ -81,7 +83,7 @@ class LossPredictor {
   const RouteChanges changes_;
   std::map<std::string, Routes> routes_;  // by vhost
   std::map<PlanName, Queue> queues_;      // with a backlog, or on the way of its dead letters
-  // Results of changes_path() and lowers_length_on(). Many queues may share one path.
+  // Results of changes_path() and lowers_limit_on(). Many queues may share one path.
   std::map<const RoutePath*, bool> changed_paths_, narrowed_paths_;
   Forecast forecast_;
 };

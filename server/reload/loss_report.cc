@@ -82,12 +82,19 @@ void LossReport::add_to(const std::vector<Danger>& accepted, const std::set<Plan
   std::set<PlanName> counted;
   for (auto [name, then] : planned_) {
     const QueueRow& queue = *rows_.at(name);
-    if (!plan_.allows_loss && !retimed.contains(name)) {
-      then.message_ttl_ms = queue.listed.settings.message_ttl_ms;
-      then.earlier_ttls = queue.listed.settings.earlier_ttls;
+    const config::QueueSettings& now = queue.listed.settings;
+    if (plan_.allows_loss || retimed.contains(name)) {
+      if (!now.earlier_ttls.empty() && config::shortens_ttl(now, then))
+        report->add("change", describe_definition("queue", name.first, name.second) +
+                                  ": waiting messages no longer keep their earlier TTL");
+    } else {
+      if (config::kMessageTtlLimit.is_lowered(now, then))
+        report->add("keep", "the earlier TTL for " + messages_of(queue, queue.state.messages()));
+      then.message_ttl_ms = now.message_ttl_ms;
+      then.earlier_ttls = now.earlier_ttls;
     }
     const std::uint64_t lost_before = report->lost;
-    if (then != queue.listed.settings) add_queue(queue, then, preview, report);
+    if (then != now) add_queue(queue, then, preview, report);
     if (report->lost > lost_before) counted.insert(name);
   }
   std::set<std::string> known;

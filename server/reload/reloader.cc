@@ -82,7 +82,14 @@ void install_in_broker(Broker& broker, const FilePlan& plan, const Credentials& 
 }
 
 void require_consent(const ReloadRequest& request, ReloadReport* report) {
-  if (report->is_refused() || request.allows_loss || report->lost == 0) return;
+  if (report->is_refused() || request.allows_loss) return;
+  if (report->lost == 0) {
+    if (report->endangers_messages)
+      report->add("warning",
+                  "a new change is held back while it could drop waiting messages; "
+                  "`leveretctl reload --allow-loss` applies it at once");
+    return;
+  }
   const bool is_dry_run = request.mode == ReloadRequest::Mode::kDryRun;
   report->add(is_dry_run ? "warning" : "error",
               "the reload would drop " + count_of_messages(report->lost) +

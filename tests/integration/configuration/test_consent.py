@@ -206,3 +206,53 @@ def test_the_detailed_exit_code_tells_no_change_a_change_and_a_loss_apart(start)
     broker.reload(POLICY % "message-ttl: 9m", "--detailed-exitcode", code=64)
     broker.ctl("reload")
     broker.ctl("reload", "--dry-run", "--detailed-exitcode")
+
+
+RETRY = ("queues: [{name: jobs, arguments: {x-message-ttl: 1h, x-dead-letter-exchange: '', x-dead-letter-routing-key: %s}},"
+         " {name: dead, arguments: {%s}}, {name: other, arguments: {%s}}]")
+
+
+@pytest.mark.parametrize("way", ["reload", "restart"])
+@pytest.mark.parametrize(("change", "is_held"), [
+    (("other", "", "x-max-length: 3"), True), (("other", "", "x-max-length: 20"), False), (("dead", "x-expires: 3s", ""), True),
+    (("dead", "x-message-ttl: 2s", ""), True), (("dead", "x-message-ttl: 1h", ""), False), (("dead", "", "x-expires: 1h"), False)])
+def test_messages_that_wait_for_their_ttl_count_at_their_destination(start, way, change, is_held):
+    broker = start(RETRY % ("dead", "", ""))
+    broker.publish("jobs", 20)
+    broker.apply(way, RETRY % change)
+    assert bool(broker.held()) == is_held
+
+
+def test_a_hold_outlasts_a_run_time_policy_that_hides_it(holding):
+    holding("PUT", "policies/%2F/pause", {"pattern": "^jobs$", "priority": 5, "definition": {"paused": True}})
+    holding.ctl("reload")
+    holding.kill_and_start()
+    holding("DELETE", "policies/%2F/pause")
+    holding.publish("jobs")
+    assert holding.depth() == 61 and holding.held()
+
+
+def test_a_full_queue_keeps_refusing_until_it_has_room(start):
+    broker = start(POLICY % "max-length: 10, overflow: reject-publish")
+    broker.publish("jobs", 10)
+    plan = broker.reload(POLICY % "max-length: 10")
+    assert "would drop 1 message at the next publish" in plan and "warning a new change is held back" in plan
+    broker("DELETE", "queues/%2F/jobs/contents")
+    eventually(lambda: not broker.held())
+
+
+def test_a_consumer_that_takes_nothing_does_not_end_the_hold_of_expires(start):
+    broker = start(POLICY % "expires: 1h")
+    broker.publish("jobs", 3)
+    channel = broker.channel()
+    channel.consume("jobs")
+    assert "skip queue 'jobs'" in broker.reload(POLICY % "expires: 3s")
+
+
+def test_the_plan_says_which_messages_keep_their_ttl(start):
+    broker = start(POLICY % "message-ttl: 48h")
+    broker.publish("jobs", 3)
+    assert "keep the earlier TTL for 3 messages of queue 'jobs'" in broker.reload(POLICY % "message-ttl: 24h")
+    assert broker.ctl("reload").endswith("no changes")
+    assert "no longer keep their earlier TTL" in broker.ctl("reload", "--allow-loss")
+    assert broker.ctl("reload", "--allow-loss").endswith("no changes")
