@@ -161,7 +161,7 @@ void carry_over(const Configuration& last, Configuration* fresh) {
     catalog.exchanges.clear();
     catalog.queues.clear();
     catalog.bindings.clear();
-    keep_last_versions(catalog, last.applied.unmatched_entries, fresh);
+    keep_last_versions(catalog, last.applied, fresh);
   }
   if (fresh->is_empty && !last.file.empty()) return keep_missing_file(last, fresh);
   if (lacks_default_login(last, *fresh)) keep_default_user(last.definitions, fresh);

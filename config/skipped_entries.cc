@@ -39,6 +39,7 @@ std::pair<Identity, std::string> key_of(const auto& it) {
 }
 
 std::optional<Identity> complete_identity(const SkippedEntry& entry) {
+  if (!entry.misspelt_keys.empty()) return entry.read_as;
   Identity identity;
   for (std::size_t part = 0; part < identity.size(); ++part) {
     if (!entry.identity.at(part)) return std::nullopt;
@@ -50,7 +51,7 @@ std::optional<Identity> complete_identity(const SkippedEntry& entry) {
 std::string label_of(const SkippedEntry& entry) {
   std::string label = entry.section;
   for (const auto& part : entry.identity) label += part ? "\n=" + *part : "\n";
-  return label;
+  return label + entry.misspelt_keys;
 }
 
 // Another name is another object. But a reference to a vhost or a user may be misspelt, and a
@@ -60,6 +61,7 @@ bool may_be_meant(const SkippedEntry& entry, const Identity& applied) {
   for (std::size_t part = 0; part < applied.size(); ++part) {
     const auto& given = entry.identity.at(part);
     if (!given || *given == applied.at(part)) continue;
+    if (!entry.misspelt_keys.empty()) return false;
     const bool is_reference = part == 0 || entry.section == "permissions";
     const bool is_typo =
         is_reference && edit_distance(*given, applied.at(part), /*swap_is_one_edit=*/true) <= 2;
@@ -71,22 +73,27 @@ bool may_be_meant(const SkippedEntry& entry, const Identity& applied) {
 
 class VersionKeeper {
  public:
-  VersionKeeper(const Definitions& last, const std::vector<std::string>& unmatched,
-                Configuration& fresh)
-      : last_(last), unmatched_(unmatched.begin(), unmatched.end()), fresh_(fresh) {}
+  VersionKeeper(const Definitions& last, const AppliedState& applied, Configuration& fresh)
+      : last_(last),
+        unmatched_(applied.unmatched_entries.begin(), applied.unmatched_entries.end()),
+        knows_unmatched_(applied.waiting_exchanges.has_value()),
+        fresh_(fresh) {}
 
   // Returns the number of definitions that were added at the end of the list.
   template <typename Definition>
   std::size_t keep(std::string_view section, std::vector<Definition> Definitions::*list) {
     std::vector<SkippedEntry*> entries;
+    std::set<Identity> misread;
     for (SkippedEntry& it : fresh_.skipped) {
-      if (it.section == section) entries.push_back(&it);
+      if (it.section != section || has_old_typo(it)) continue;
+      entries.push_back(&it);
+      if (!it.misspelt_keys.empty()) misread.insert(it.read_as);
     }
     if (entries.empty()) return 0;
     std::vector<Definition>& own = fresh_.definitions.*list;
     std::set<std::pair<Identity, std::string>> present;
     for (const Definition& it : own) {
-      if (!is_built_in(it)) present.insert(key_of(it));
+      if (!is_built_in(it) && !misread.contains(identity_of(it))) present.insert(key_of(it));
     }
     std::set<Identity> known;
     std::multimap<Identity, const Definition*> gone;
@@ -95,29 +102,44 @@ class VersionKeeper {
       known.insert(identity_of(it));
       if (present.insert(key_of(it)).second) gone.emplace(identity_of(it), &it);
     }
-    const std::size_t size = own.size();
+    std::vector<Definition> kept;
+    std::set<Identity> replaced;
+    const auto stand_for = [&](SkippedEntry* entry) {
+      entry->stands_for_last_version = true;
+      if (!entry->misspelt_keys.empty()) replaced.insert(entry->read_as);
+    };
     std::vector<SkippedEntry*> unknown;
     for (SkippedEntry* entry : entries) {
       const auto identity = complete_identity(*entry);
-      if (!identity || !known.contains(*identity)) {
-        if (!unmatched_.contains(label_of(*entry))) unknown.push_back(entry);
-        continue;
-      }
-      entry->stands_for_last_version = true;
-      while (const auto found = gone.extract(*identity)) own.push_back(*found.mapped());
+      const bool is_known = identity && known.contains(*identity);
+      // Without its vhost or its routing key, an entry may look like another one.
+      if ((!is_known || !entry->misspelt_keys.empty()) && !unmatched_.contains(label_of(*entry)))
+        unknown.push_back(entry);
+      if (!is_known) continue;
+      stand_for(entry);
+      while (const auto found = gone.extract(*identity)) kept.push_back(*found.mapped());
     }
     for (SkippedEntry* entry : unknown) {
       std::erase_if(gone, [&](const auto& it) {
         if (!may_be_meant(*entry, it.first)) return false;
-        entry->stands_for_last_version = true;
-        own.push_back(*it.second);
+        stand_for(entry);
+        kept.push_back(*it.second);
         return true;
       });
     }
-    return own.size() - size;
+    std::erase_if(own, [&](const Definition& it) {
+      return is_of_section(it, section) && replaced.contains(identity_of(it));
+    });
+    own.insert(own.end(), kept.begin(), kept.end());
+    return kept.size();
   }
 
  private:
+  // A file that has run with a misspelt key must stay open to other changes of that entry.
+  bool has_old_typo(const SkippedEntry& entry) const {
+    return !entry.misspelt_keys.empty() &&
+           (!knows_unmatched_ || unmatched_.contains(label_of(entry)));
+  }
   static bool is_built_in(const auto& it) {
     if constexpr (requires { it.built_in; }) return it.built_in;
     return false;
@@ -130,6 +152,7 @@ class VersionKeeper {
 
   const Definitions& last_;
   const std::set<std::string> unmatched_;
+  const bool knows_unmatched_;  // Release 0.4.0 and earlier have not stored them.
   Configuration& fresh_;
 };
 
@@ -145,10 +168,10 @@ std::string describe(const SkippedEntry& entry) {
 }  // namespace
 }  // namespace skipped_entries
 
-void keep_last_versions(const Definitions& last, const std::vector<std::string>& unmatched,
+void keep_last_versions(const Definitions& last, const AppliedState& applied,
                         Configuration* fresh) {
   if (fresh->skipped.empty()) return;
-  skipped_entries::VersionKeeper keeper(last, unmatched, *fresh);
+  skipped_entries::VersionKeeper keeper(last, applied, *fresh);
   Definitions& all = fresh->definitions;
   const auto is_built_in = [](const auto& it) { return it.built_in; };
   const std::size_t vhosts = keeper.keep("vhosts", &Definitions::vhosts);
@@ -194,12 +217,14 @@ void report_skipped_entries(Configuration* fresh) {
   fresh->applied.unmatched_entries.clear();
   using Name = std::array<std::optional<std::string>, 3>;  // section, vhost and name
   std::set<Name> skipped;
-  for (const SkippedEntry& it : fresh->skipped)
-    skipped.insert({it.section, it.identity[0], it.identity[1]});
-  std::size_t count = 0;
+  for (const SkippedEntry& it : fresh->skipped) {
+    if (it.misspelt_keys.empty()) skipped.insert({it.section, it.identity[0], it.identity[1]});
+  }
+  std::set<std::string_view> places;
   for (const SkippedEntry& it : fresh->skipped) {
     if (!it.stands_for_last_version)
       fresh->applied.unmatched_entries.push_back(skipped_entries::label_of(it));
+    if (!it.stands_for_last_version && !it.misspelt_keys.empty()) continue;
     const auto& [vhost, name, destination, key] = it.identity;
     const auto is_skipped = [&skipped](const Name& other) { return skipped.contains(other); };
     const bool is_dependent =
@@ -208,7 +233,7 @@ void report_skipped_entries(Configuration* fresh) {
         (it.section == "bindings" &&
          (is_skipped({"exchanges", vhost, name}) || is_skipped({"exchanges", vhost, destination}) ||
           is_skipped({"queues", vhost, destination})));
-    if (is_dependent || ++count > kFindingsMax) continue;
+    if (is_dependent || !places.insert(it.place).second || places.size() > kFindingsMax) continue;
     // The reason may quote a secret, so only the log has it.
     fresh->findings.push_back(
         {kEntrySkipped,

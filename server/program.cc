@@ -257,9 +257,11 @@ int check_config(const Options& options) {
   }
   if (options.config_file.empty())
     std::fputs("no file was checked; name one with --config FILE\n", stderr);
-  std::puts(!configuration.skipped.empty() ? "the configuration loads, but entries are skipped"
-            : options.config_file.empty()  ? "the built-in configuration is valid"
-                                           : "configuration is valid");
+  const bool skips_entries = std::ranges::any_of(
+      configuration.skipped, [](const auto& it) { return it.misspelt_keys.empty(); });
+  std::puts(skips_entries                 ? "the configuration loads, but entries are skipped"
+            : options.config_file.empty() ? "the built-in configuration is valid"
+                                          : "configuration is valid");
   return 0;
 }
 

@@ -79,7 +79,8 @@ auto stored_members(AlternateHold& it) {
 auto stored_members(AppliedState& it) {
   return std::tie(it.version, it.file.digest, it.file.time_ms, it.holds, it.absent_parameters,
                   it.http_auth_digest, it.oauth_digest, it.alternates, it.held_discard_bytes,
-                  it.other_exchange_arguments, it.unmatched_entries, it.waiting_exchanges);
+                  it.other_exchange_arguments, it.unmatched_entries, it.waiting_exchanges,
+                  it.queue_arguments);
 }
 // The settings that decide about access, or about how long messages are kept.
 auto stored_members(Settings& it) {

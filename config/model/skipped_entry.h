@@ -15,6 +15,10 @@ struct SkippedEntry {
   std::array<std::optional<std::string>, 4> identity;
   std::string place;                     // "FILE:LINE:COLUMN: "
   bool stands_for_last_version = false;  // see keep_last_versions()
+  // Not empty: the entry was read without these keys, because they are misspelt. It applies in that
+  // form unless it stands for a last version.
+  std::string misspelt_keys = {};
+  std::array<std::string, 4> read_as = {};  // its identity in that form
 };
 
 }  // namespace leveret::config

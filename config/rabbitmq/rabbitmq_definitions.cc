@@ -14,6 +14,7 @@
 #include "config/model/password.h"
 #include "config/model/setting_table.h"
 #include "config/model/vhost_limits.h"
+#include "config/yaml/yaml_arguments.h"
 #include "config/yaml/yaml_loader.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/spelling.h"
@@ -144,6 +145,11 @@ void adopt_tags(YamlNode* tags) {
   });
 }
 
+bool is_near_name(std::string_view given, std::string_view known) {
+  return std::max(given.size(), known.size()) - std::min(given.size(), known.size()) <= 2 &&
+         edit_distance(given, known, /*swap_is_one_edit=*/true) <= 2;
+}
+
 // Adopts the items of a whole file, and moves parameters to where the configuration has them.
 class Adoption {
  public:
@@ -203,7 +209,25 @@ class Adoption {
     is_harmless_ = false;
     const std::string_view result = items_.adopt(section, item);
     if (result == RabbitmqItems::kLeftOut && !is_harmless_) skip(section, item);
+    if (result != RabbitmqItems::kLeftOut && result != RabbitmqItems::kImplied &&
+        !items_.misspelt_keys().empty())
+      note_misread(result, *item);
     return result;
+  }
+
+  void note_misread(std::string_view section, const YamlNode& item) {
+    const bool is_limits = section == RabbitmqItems::kVhostLimits;
+    SkippedEntry entry = skipped_entry(is_limits ? "vhosts" : section, item, file_);
+    if (const YamlNode* vhost = value_of(item, "vhost"); is_limits)
+      entry.identity[1] = vhost == nullptr ? "/" : vhost->text;
+    std::ranges::transform(entry.identity, entry.read_as.begin(),
+                           [](const auto& part) { return part.value_or(""); });
+    for (const std::string_view key : items_.misspelt_keys()) {
+      entry.misspelt_keys.append("\n").append(key);
+      if (key == "vhost") entry.identity[0].reset();
+      if (key == "routing_key") entry.identity[3].reset();
+    }
+    skipped_->push_back(std::move(entry));
   }
 
   void skip(std::string_view section, YamlNode* item) {
@@ -211,20 +235,16 @@ class Adoption {
     // An operator policy has lost its component by now.
     const std::string component = text_of(item, "component", "operator_policy");
     for (const LinkSection& link : kLinkSections) {
-      if (is_near(component, link.component)) return skip(link.key, item);
+      if (is_near_name(component, link.component)) return skip(link.key, item);
     }
-    if (is_near(component, "operator_policy")) skip("operator_policies", item);
+    if (is_near_name(component, "operator_policy")) skip("operator_policies", item);
   }
 
   void skip_misspelt_section(const YamlEntry& entry) {
     std::string_view meant = nearest_name(entry.key, kExportSections);
-    if (is_near(entry.key, "parameters")) meant = "parameters";
+    if (is_near_name(entry.key, "parameters")) meant = "parameters";
     if (meant.empty()) return;
     for (YamlNode item : entry.value.items) skip(meant, &item);
-  }
-
-  static bool is_near(std::string_view given, std::string_view known) {
-    return edit_distance(given, known, /*swap_is_one_edit=*/true) <= 2;
   }
 
   void note(YamlPlace place, const std::string& message) {
@@ -282,6 +302,7 @@ std::string_view RabbitmqItems::adopt(std::string_view section, YamlNode* item) 
   std::erase_if(item->entries,
                 [](const YamlEntry& entry) { return entry.value.kind == YamlNode::Kind::kNull; });
   pairs_to_mapping(find(item, "arguments"));
+  misspelt_keys_.clear();
   if (section == "parameters") return adopt_parameter(item);
   if (section == "exchanges") return adopt_exchange(item);
   if (section == "bindings") return adopt_binding(item);
@@ -303,6 +324,7 @@ std::string_view RabbitmqItems::adopt(std::string_view section, YamlNode* item) 
 
 // A key that some release or plugin has beside `keys` is reported once for each section.
 void RabbitmqItems::keep_keys(YamlNode* item, std::string_view section, Names keys, Names silent) {
+  note_misspelt_keys(item, keys);
   std::erase_if(item->entries, [&](const YamlEntry& entry) {
     if (contains(keys, entry.key)) return false;
     const auto is_same = [&](std::string_view key) { return same_spelling(entry.key, key); };
@@ -315,6 +337,19 @@ void RabbitmqItems::keep_keys(YamlNode* item, std::string_view section, Names ke
     }
     return true;
   });
+}
+
+void RabbitmqItems::note_misspelt_keys(const YamlNode* mapping,
+                                       std::span<const std::string_view> known) {
+  if (mapping == nullptr) return;
+  for (const YamlEntry& entry : mapping->entries) {
+    const auto is_same = [&entry](std::string_view key) { return same_spelling(entry.key, key); };
+    if (contains(known, entry.key) || std::ranges::any_of(known, is_same)) continue;
+    for (const std::string_view key : known) {
+      if (is_near_name(entry.key, key) && value_of(*mapping, key) == nullptr)
+        misspelt_keys_.insert(key);
+    }
+  }
 }
 
 void RabbitmqItems::adopt_vhost(YamlNode* vhost) {
@@ -414,6 +449,8 @@ bool RabbitmqItems::adopt_policy(YamlNode* policy) {
   YamlNode* definition = find(policy, "definition");
   pairs_to_mapping(definition);
   if (definition == nullptr || definition->kind != YamlNode::Kind::kMap) return true;
+  static const auto kPolicyKeys = policy_key_names();
+  note_misspelt_keys(definition, kPolicyKeys);
   const std::string name = text_of(policy, "name");
   std::erase_if(definition->entries, [&](const YamlEntry& entry) {
     const Setting* key = find_policy_key(entry.key);
@@ -431,6 +468,8 @@ bool RabbitmqItems::adopt_policy(YamlNode* policy) {
 std::string_view RabbitmqItems::adopt_exchange(YamlNode* exchange) {
   keep_keys(exchange, "exchanges",
             {"name", "vhost", "type", "durable", "auto_delete", "internal", "arguments"});
+  static const auto kArguments = exchange_argument_names();
+  note_misspelt_keys(find(exchange, "arguments"), kArguments);
   const std::string name = text_of(exchange, "name");
   if (has_key(*exchange, "name") && (name.empty() || is_predeclared_exchange(name) ||
                                      name == kEventExchange || name == kLogExchange))
@@ -450,6 +489,8 @@ std::string_view RabbitmqItems::adopt_exchange(YamlNode* exchange) {
 bool RabbitmqItems::adopt_queue(YamlNode* queue) {
   const std::string name = text_of(queue, "name");
   YamlNode* arguments = find(queue, "arguments");
+  static const auto kArguments = queue_argument_names();
+  note_misspelt_keys(arguments, kArguments);
   const bool names_type = arguments != nullptr && find(arguments, "x-queue-type") != nullptr;
   const bool takes_type = arguments == nullptr || arguments->kind == YamlNode::Kind::kMap;
   const std::string listed(queue_type(text_of(queue, "type")));

@@ -53,11 +53,14 @@ class RabbitmqItems {
   // a section, or one of the constants above. A parameter becomes one of kLinkSections, one of
   // "operator_policies", or kVhostLimits.
   std::string_view adopt(std::string_view section, YamlNode* item);
+  // The keys that the last item lacks, and for which it has a similar one that means nothing.
+  const std::set<std::string_view>& misspelt_keys() const { return misspelt_keys_; }
 
  private:
   using Names = std::initializer_list<std::string_view>;
 
   void keep_keys(YamlNode* item, std::string_view section, Names keys, Names silent = {});
+  void note_misspelt_keys(const YamlNode* mapping, std::span<const std::string_view> known);
   void adopt_vhost(YamlNode* vhost);
   void adopt_user(YamlNode* user);
   bool adopt_topic_permission(YamlNode* permission);
@@ -69,6 +72,7 @@ class RabbitmqItems {
   void leave_out(YamlNode* item, const char* kind, Loss loss, const std::string& why);
 
   const Note note_;
+  std::set<std::string_view> misspelt_keys_;
   std::set<std::pair<std::string, std::string>> reported_;                // section and key
   std::set<std::tuple<std::string, std::string, std::string>> left_out_;  // kind, vhost and name
 };

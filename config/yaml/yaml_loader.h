@@ -41,6 +41,8 @@ struct AppliedState {
   // Other arguments than those in force that the file has or had for an exchange, oldest first.
   // Clients may declare them.
   std::vector<ExchangeDefinition> other_exchange_arguments;
+  // The same for queues, but with all sets. The last one of a queue is the file's newest.
+  std::vector<QueueDefinition> queue_arguments;
   // Exchanges whose arguments wait for a reload; see hold_arguments_from_before_upgrade(). Without
   // a value, release 0.4.0 or earlier has applied the file.
   std::optional<std::vector<ExchangeDefinition>> waiting_exchanges;

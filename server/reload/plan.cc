@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -33,7 +34,8 @@ class Conflicts {
            fmt::format("{} cannot be applied; delete the {} first, or undo the change",
                        it.difference, it.kind),
            true});
-      if (it.changes_routing) frozen_.insert({it.vhost, it.name});
+      if (it.changes_routing)
+        frozen_[{it.vhost, it.name}] = "it depends on the change of exchange '" + it.name + "'";
     }
     std::set<std::string> full_vhosts;
     const auto refusals = predict_refusals(control_, plan_.objects, plan_.policies);
@@ -41,8 +43,9 @@ class Conflicts {
     const RemovedBindings removed = removed_bindings(control_, plan_);
     for (const PredictedRefusal& it : refusals) {
       plan_.held.push_back({"vhost", it.vhost, it.vhost, it.text, "", true});
-      if (it.router.empty()) full_vhosts.insert(it.vhost);
-      if (removed.contains({it.vhost, it.router})) frozen_.insert({it.vhost, it.router});
+      if (it.source.empty()) full_vhosts.insert(it.vhost);
+      if (removed.contains({it.vhost, it.source}))
+        frozen_.try_emplace({it.vhost, it.source}, "the broker refuses the " + it.text);
     }
     const std::set<PlanName> sources = hold_new_bindings(full_vhosts);
     for (const auto& [source, bindings] : removed) {
@@ -59,7 +62,8 @@ class Conflicts {
  private:
   // Returns the exchanges that must keep their old bindings.
   std::set<PlanName> hold_new_bindings(const std::set<std::string>& full_vhosts) {
-    std::set<PlanName> sources = frozen_;
+    std::set<PlanName> sources;
+    for (const auto& [exchange, reason] : frozen_) sources.insert(exchange);
     std::erase_if(plan_.objects.bindings, [&](const config::BindingDefinition& it) {
       const Vhost* vhost = control_.vhosts.find(it.vhost);
       const exchange::Binding binding = to_binding(it);
@@ -73,8 +77,7 @@ class Conflicts {
       if (!leads_to_frozen && !frozen_.contains({it.vhost, it.source})) return false;
       sources.insert({it.vhost, it.source});
       plan_.held.push_back({"exchange", it.vhost, it.source, describe_definition(it.vhost, binding),
-                            "it depends on the change of exchange '" +
-                                (leads_to_frozen ? it.destination : it.source) + "'"});
+                            frozen_.at({it.vhost, leads_to_frozen ? it.destination : it.source})});
       return true;
     });
     // The bindings of queues that are not durable have no rows, so a start makes them again.
@@ -88,7 +91,7 @@ class Conflicts {
   const Control& control_;
   const config::Configuration& last_;
   FilePlan& plan_;
-  std::set<PlanName> frozen_;  // exchanges whose bindings stay as they are
+  std::map<PlanName, std::string> frozen_;  // exchanges whose bindings stay as they are, and why
 };
 
 config::BindingDefinition definition_of_binding(const std::string& vhost,
@@ -127,8 +130,7 @@ config::Definitions applied_objects(const Control& control, const config::Defini
 
 void keep_skipped_objects(const Control& control, const config::Configuration& last,
                           config::Configuration* fresh) {
-  config::keep_last_versions(applied_objects(control, last.definitions),
-                             last.applied.unmatched_entries, fresh);
+  config::keep_last_versions(applied_objects(control, last.definitions), last.applied, fresh);
   // What an operator has deleted since cannot be kept.
   config::Definitions& file = fresh->definitions;
   const config::Keyed<config::VhostDefinition> vhosts = config::catalog_of(file).vhosts;
@@ -196,6 +198,7 @@ FilePlan plan_file(const Control& control, const config::Configuration& last,
   set_applied_version(last.applied, control.loop.clock().wall_ms(), &fresh);
   fresh.applied.other_exchange_arguments =
       other_exchange_arguments(control, last.applied, fresh.definitions);
+  fresh.applied.queue_arguments = known_queue_arguments(control, last, fresh.definitions);
   const config::Catalog last_file = config::catalog_of(last.definitions);
   const config::Catalog file = config::catalog_of(fresh.definitions);
   FilePlan plan;

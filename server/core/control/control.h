@@ -40,9 +40,12 @@ struct FileOrigins {
   // At a start on a full disk, the file takes nothing over, because that could not be stored.
   bool may_take_over = true;
   // Arguments that are not in force, but that clients may declare because the file has or had them.
-  // A queue's record has the earlier ones.
   std::multimap<Policies::Name, std::string> exchange_arguments;
-  std::map<Policies::Name, std::string> queue_arguments;
+  struct QueueArguments {
+    std::vector<config::QueueDefinition> sets;  // see AppliedState::queue_arguments
+    bool is_in_file = false;
+  };
+  std::map<Policies::Name, QueueArguments> queue_arguments;
 };
 
 // See rule_format.h.

@@ -213,6 +213,7 @@ void Registry::reset() {
     configuration_.applied.holds.clear();
     configuration_.applied.alternates.clear();
     configuration_.applied.other_exchange_arguments.clear();
+    configuration_.applied.queue_arguments.clear();
     follow(configuration_, configuration_.definitions, *made());
   });
 }

@@ -186,3 +186,36 @@ def test_a_replaced_file_that_is_mounted_by_itself_is_reported(start, tmp_path):
         assert "was replaced on the host" in broker.ctl("reload") and broker.findings("file_replaced")
     finally:
         subprocess.run(["umount", broker.daemon.config], check=True)
+
+
+@pytest.mark.parametrize("first", [10, 100])
+def test_a_queue_that_a_client_makes_again_has_the_arguments_of_the_file(start, first):
+    text = "queues: [{name: jobs, arguments: {x-max-length: %d}}]"
+    broker = start(text % 10)
+    broker.reload(text % 100)
+    broker("DELETE", "queues/%2F/jobs")
+    for _ in range(2):
+        for limit in (first, 10, 100):
+            broker.channel().queue("jobs", durable=True, arguments={"x-max-length": limit})
+        assert broker("GET", "queues/%2F/jobs")["arguments"] == {"x-max-length": 100}
+        broker.kill_and_start()
+
+
+def test_a_queue_that_has_left_the_file_is_made_as_the_client_says(start):
+    text = "queues: [{name: jobs, arguments: {x-max-length: %d}}]"
+    broker = start(text % 10)
+    broker.reload(text % 100)
+    broker.reload("queues: []")
+    broker("DELETE", "queues/%2F/jobs")
+    broker.channel().queue("jobs", durable=True, arguments={"x-max-length": 10})
+    assert broker("GET", "queues/%2F/jobs")["arguments"] == {"x-max-length": 10}
+
+
+def test_a_queue_that_is_not_durable_keeps_its_earlier_arguments_across_restarts(start):
+    text = "queues: [{name: jobs, durable: false, arguments: {x-max-length: %d}}]"
+    broker = start(text % 10)
+    for limit in (20, 30):
+        broker.apply("restart", text % limit)
+    for limit in (10, 20, 30):
+        broker.channel().queue("jobs", durable=False, arguments={"x-max-length": limit})
+    assert broker("GET", "queues/%2F/jobs")["arguments"] == {"x-max-length": 30}

@@ -14,9 +14,11 @@ DEFINITIONS = {
               {"name": "bob", "password": "pw", "tags": "management"}],
     "permissions": [{"user": "guest", **EVERYTHING}, {"user": "bob", **EVERYTHING},
                     {"user": "guest", **EVERYTHING, "vhost": "shop"}],
-    "policies": [{"name": "p", "vhost": "/", "pattern": "^jobs$", "definition": {"max-length": 100}}],
+    "policies": [{"name": "p", "vhost": "/", "pattern": "^jobs$",
+                  "definition": {"max-length": 100, "overflow": "reject-publish"}}],
     "exchanges": [{"name": "orders", "vhost": "/", "type": "topic"}],
-    "queues": [{"name": "jobs", "vhost": "/"}, {"name": "spare", "vhost": "/"}, {"name": "cart", "vhost": "shop"}],
+    "queues": [{"name": "jobs", "vhost": "/"}, {"name": "spare", "vhost": "/", "arguments": {"x-max-length": 9}},
+               {"name": "cart", "vhost": "shop"}],
     "bindings": [{"vhost": "/", "source": "orders", "destination": "jobs", "routing_key": "k"},
                  {"vhost": "/", "source": "amq.direct", "destination": "spare", "routing_key": "s"},
                  {"vhost": "shop", "source": "amq.direct", "destination": "cart", "routing_key": "c"}],
@@ -102,3 +104,43 @@ def test_a_forgotten_binding_does_not_outlive_its_queue(running):
 def test_an_entry_that_the_yaml_file_replaces_has_no_finding(running):
     running.reload(FILE + "queues: [{name: jobs, arguments: {x-max-length: 7}}]")
     assert not running.findings("entry_skipped")
+
+
+def with_misspelt_key(section, position, key, typo):
+    definitions = copy.deepcopy(DEFINITIONS)
+    entry = definitions[section][position]
+    table = entry if key in entry else entry.get("definition") or entry["arguments"]
+    table[typo] = table.pop(key)
+    return definitions
+
+
+@pytest.mark.parametrize("way", ["reload", "restart"])
+@pytest.mark.parametrize("typo", [
+    ("bindings", 0, "routing_key", "routing_kye"), ("queues", 2, "vhost", "vhots"), ("users", 1, "password", "pasword"),
+    ("users", 1, "tags", "tgas"), ("queues", 1, "arguments", "argumnets"), ("queues", 1, "x-max-length", "x-max-lenght"),
+    ("policies", 0, "overflow", "overflw"), ("permissions", 2, "vhost", "vost")], ids=lambda it: it[3])
+def test_a_misspelt_key_changes_nothing(running, typo, way):
+    before = state_of(running)
+    for _ in range(2):
+        apply(running, way, with_misspelt_key(*typo))
+        assert state_of(running) == before and running.findings("entry_skipped")
+
+
+def test_an_entry_that_came_with_a_misspelt_key_can_still_change(running):
+    definitions = copy.deepcopy(DEFINITIONS)
+    definitions["policies"].append({"name": "q", "pattern": "^x$", "definition": {"overflw": "drop-head"}})
+    for way, limit in (("reload", 1), ("reload", 2), ("restart", 3)):
+        definitions["policies"][1]["definition"]["max-length"] = limit
+        apply(running, way, definitions)
+        assert running("GET", "policies/%2F/q")["definition"] == {"max-length": limit}
+        assert not running.findings("entry_skipped")
+
+
+@pytest.mark.parametrize("way", ["restart", "signal"])
+def test_an_invalid_x_match_keeps_the_working_binding(start_daemon, way):
+    text = "queues: [jobs]\nbindings: [{source: amq.match, destination: jobs, arguments: {x-match: %s, kind: a}}]"
+    broker = FileBroker(start_daemon(QUICK_HASHES + text % "all"))
+    assert "alll" in broker.reload(text % "alll", code=78)
+    broker.apply(way, text % "alll")
+    broker.publish("", 3, "amq.match", headers={"kind": "a"})
+    assert broker.depth() == 3 and any("Invalid x-match" in it["text"] for it in broker.findings("change_held"))

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -44,27 +45,16 @@ void edit_queue(Control& control, Vhost& vhost, const std::string& name, const a
 
 void note_file_queue(Control& control, Vhost& vhost, const config::QueueDefinition& queue) {
   const auto drift = drift_of(control, queue);
-  if (drift && drift->state == Drift::State::kMissing) return;
+  if (drift && drift->state != Drift::State::kArguments) return;
   const QueueRecord& record = vhost.queues.at(queue.name);
-  const std::string wanted = arguments_from_file(vhost, record, queue);
-  if (drift && drift->state == Drift::State::kConflict) {
-    // A stream and a queue treat acknowledged messages differently.
-    const bool wants_stream =
-        protocol::FieldTable(wanted).get(config::kQueueType).string() == "stream";
-    if (wants_stream == (record.from_arguments->type == config::QueueType::kStream))
-      control.origins.queue_arguments[{vhost.name, queue.name}] = wanted;
-    return;
-  }
-  const bool is_held = drift && !has_word(record.previous_arguments, wanted);
   const bool takes_default_type = record.from_arguments->type != config::QueueType::kClassic &&
                                   !names_queue_type(queue.arguments) && !has_default_type(record);
   if (!control.origins.may_take_over ||
-      (!is_held && !takes_default_type && record.origin == config::Origin::kConfiguration))
+      (!takes_default_type && record.origin == config::Origin::kConfiguration))
     return;
   edit_queue(control, vhost, queue.name, [&](QueueRecord& it) {
     it.origin = config::Origin::kConfiguration;
     if (takes_default_type) add_previous_arguments(it, queue.arguments);
-    if (is_held) add_previous_arguments(it, wanted);
   });
 }
 
@@ -140,17 +130,54 @@ std::vector<config::ExchangeDefinition> other_exchange_arguments(const Control& 
   return all;
 }
 
+std::vector<config::QueueDefinition> known_queue_arguments(const Control& control,
+                                                           const config::Configuration& last,
+                                                           const config::Definitions& file) {
+  const auto find = [&control](const config::QueueDefinition& queue) {
+    Vhost* vhost = control.vhosts.find(queue.vhost);
+    return vhost == nullptr ? nullptr : vhost->find_queue(queue.name);
+  };
+  std::map<Policies::Name, std::vector<config::QueueDefinition>> sets;
+  for (const auto& it : last.applied.queue_arguments) sets[{it.vhost, it.name}].push_back(it);
+  // A queue that is not durable has no record at a start.
+  for (const config::QueueDefinition& it : last.definitions.queues) {
+    if (find(it) == nullptr) sets.try_emplace({it.vhost, it.name}, 1, it);
+  }
+  std::set<Policies::Name> declared;
+  for (const config::QueueDefinition& wanted : file.queues) {
+    const QueueRecord* record = find(wanted);
+    const bool differs = record != nullptr && drift_of(control, wanted);
+    if (!differs && !sets.contains({wanted.vhost, wanted.name})) continue;
+    declared.insert({wanted.vhost, wanted.name});
+    std::vector<config::QueueDefinition>& own = sets[{wanted.vhost, wanted.name}];
+    if (differs && own.empty()) own.emplace_back(wanted).arguments = record->arguments;
+    std::erase_if(own, [&wanted](const auto& it) { return it.arguments == wanted.arguments; });
+    own.push_back(wanted);
+    while (own.size() > config::kPreviousArgumentsMax + 1) own.erase(own.begin() + 1);
+  }
+  std::vector<config::QueueDefinition> all;
+  for (const auto& [queue, own] : sets) {
+    if (own.size() > 1 && (declared.contains(queue) || find(own.back()) != nullptr))
+      all.insert(all.end(), own.begin(), own.end());
+  }
+  return all;
+}
+
 void note_file_declarations(Control& control, const config::Configuration& configuration) {
   FileOrigins& origins = control.origins;
   origins.exchange_arguments.clear();
   for (const config::ExchangeDefinition& it : configuration.applied.other_exchange_arguments)
     origins.exchange_arguments.emplace(Policies::Name{it.vhost, it.name}, it.arguments);
   origins.queue_arguments.clear();
+  for (const config::QueueDefinition& it : configuration.applied.queue_arguments)
+    origins.queue_arguments[{it.vhost, it.name}].sets.push_back(it);
   for (const config::ExchangeDefinition& it : configuration.definitions.exchanges) {
     if (Vhost* vhost = control.vhosts.find(it.vhost)) note_file_exchange(control, *vhost, it.name);
   }
   for (const config::QueueDefinition& it : configuration.definitions.queues) {
     if (Vhost* vhost = control.vhosts.find(it.vhost)) note_file_queue(control, *vhost, it);
+    const auto known = origins.queue_arguments.find({it.vhost, it.name});
+    if (known != origins.queue_arguments.end()) known->second.is_in_file = true;
   }
 }
 

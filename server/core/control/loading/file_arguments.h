@@ -18,6 +18,10 @@ void change_exchange_arguments(Control& control, const config::Definitions& obje
 std::vector<config::ExchangeDefinition> other_exchange_arguments(const Control& control,
                                                                  const config::AppliedState& last,
                                                                  const config::Definitions& file);
+// The same for AppliedState::queue_arguments. It has only queues with more than one set.
+std::vector<config::QueueDefinition> known_queue_arguments(const Control& control,
+                                                           const config::Configuration& last,
+                                                           const config::Definitions& file);
 // After apply_configuration(): makes the file the origin of its queues and exchanges, and notes its
 // arguments that are not in force.
 void note_file_declarations(Control& control, const config::Configuration& configuration);

@@ -121,6 +121,22 @@ void predict_limits(const Control& control, const config::Definitions& file,
       refusals);
 }
 
+// The loader lets an invalid x-match pass, so that such a file still starts.
+void predict_invalid_bindings(const Control& control, const config::Definitions& file,
+                              std::vector<PredictedRefusal>* refusals) {
+  for (const config::BindingDefinition& wanted : file.bindings) {
+    Vhost* vhost = wanted.arguments.empty() ? nullptr : control.vhosts.find(wanted.vhost);
+    const ExchangeRecord* source = vhost == nullptr ? nullptr : vhost->find_exchange(wanted.source);
+    if (source == nullptr || routing_type(source->spec) != exchange::ExchangeType::kHeaders)
+      continue;
+    const exchange::Binding binding = to_binding(wanted);
+    if (const auto error = exchange::RouteBuilder::validate(routing_type(source->spec), binding))
+      refusals->push_back({wanted.vhost, wanted.source,
+                           describe_definition(wanted.vhost, binding) + ": " +
+                               (error->plain.empty() ? error->text : error->plain)});
+  }
+}
+
 // The file's own rules are replayed on empty routes, because the reload may remove the present
 // ones.
 void predict_rule_conflicts(const Vhost& vhost, const config::Definitions& file,
@@ -275,6 +291,7 @@ std::vector<PredictedRefusal> predict_refusals(const Control& control,
                                                const Policies& policies) {
   std::vector<PredictedRefusal> refusals;
   predict_limits(control, file, &refusals);
+  predict_invalid_bindings(control, file, &refusals);
   for (const config::ExchangeDefinition& wanted : file.exchanges) {
     ExchangeRecord record;
     record.spec.name = wanted.name;

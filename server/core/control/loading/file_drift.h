@@ -60,7 +60,7 @@ config::QueueSettings settings_from_file(const Vhost& vhost, const QueueRecord& 
 
 struct PredictedRefusal {
   std::string vhost;
-  std::string router;  // empty: the vhost has too many queues
+  std::string source;  // of the refused binding; empty: the vhost has reached a limit
   std::string text;
 };
 // Returns a refusal for each missing queue or binding of the file that could not be created under

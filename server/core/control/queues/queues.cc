@@ -24,6 +24,46 @@ protocol::AmqpError inequivalent_flag(const char* key, const std::string& name,
                                     text(received) + " but current is " + text(current));
 }
 
+bool declares_stream(const std::string& arguments) {
+  return protocol::FieldTable(arguments).get("x-queue-type").string() == "stream";
+}
+
+// Returns the sets of arguments that the file has or had for the queue, if the client declares one.
+// `current` is the queue that exists, or null.
+const FileOrigins::QueueArguments* find_file_arguments(const Control& control, const Vhost& vhost,
+                                                       const QueueDeclaration& wanted,
+                                                       const QueueRecord* current) {
+  const auto known = control.origins.queue_arguments.find({vhost.name, wanted.name});
+  if (known == control.origins.queue_arguments.end() || wanted.origin != config::Origin::kClient)
+    return nullptr;
+  const auto completed = [&](const std::string& arguments) {
+    QueueDeclaration other = wanted;
+    other.arguments = arguments;
+    return arguments_of(vhost, other, current);
+  };
+  const std::vector<config::QueueDefinition>& sets = known->second.sets;
+  const std::string arguments = completed(wanted.arguments);
+  // A stream and a queue treat acknowledged messages differently.
+  if (declares_stream(arguments) !=
+      declares_stream(current != nullptr ? current->arguments : completed(sets.back().arguments)))
+    return nullptr;
+  const bool fits = std::ranges::any_of(sets, [&](const config::QueueDefinition& it) {
+    const std::string of_file = completed(it.arguments);
+    return !config::compare_queue_arguments(
+        {vhost.name, wanted.name}, protocol::FieldTable(of_file), protocol::FieldTable(arguments));
+  });
+  return fits ? &known->second : nullptr;
+}
+
+// If a client makes a deleted queue of the file again, an earlier set stands for the present one.
+void use_file_arguments(const Control& control, const Vhost& vhost, QueueDeclaration* wanted) {
+  const auto* known = find_file_arguments(control, vhost, *wanted, nullptr);
+  if (known == nullptr || !known->is_in_file || wanted->exclusive) return;
+  const config::QueueDefinition& of_file = known->sets.back();
+  if (of_file.durable == wanted->durable && of_file.auto_delete == wanted->auto_delete)
+    wanted->arguments = of_file.arguments;
+}
+
 ErrorResult compare_queue(const Control& control, const Vhost& vhost, const QueueRecord& record,
                           const QueueDeclaration& wanted) {
   if (wanted.passive && wanted.ignores_owner) return std::nullopt;
@@ -47,9 +87,7 @@ ErrorResult compare_queue(const Control& control, const Vhost& vhost, const Queu
   };
   ErrorResult error = compare(record.arguments);
   if (!error || wanted.origin != config::Origin::kClient) return error;
-  const auto of_file = control.origins.queue_arguments.find({vhost.name, wanted.name});
-  if (of_file != control.origins.queue_arguments.end() && !compare(of_file->second))
-    return std::nullopt;
+  if (find_file_arguments(control, vhost, wanted, &record) != nullptr) return std::nullopt;
   for (const std::string& previous : record.previous_arguments) {
     if (!compare(previous)) return std::nullopt;
   }
@@ -174,7 +212,8 @@ void declare_queue(Control& control, const QueueDeclaration& wanted,
   if (wanted.exclusive && control.connections.find(wanted.connection) == nullptr) return;
   QueueDeclaration placed = wanted;
   placed.loop = choose_home(control, wanted);
-  placed.arguments = arguments_of(*vhost, wanted, nullptr);
+  use_file_arguments(control, *vhost, &placed);
+  placed.arguments = arguments_of(*vhost, placed, nullptr);
   if (auto error = create_queue(control, *vhost, placed))
     return reply(control.loop, {std::move(error), {}});
   QueueRecord& created = vhost->queues[wanted.name];
