@@ -28,6 +28,13 @@ bool declares_stream(const std::string& arguments) {
   return protocol::FieldTable(arguments).get("x-queue-type").string() == "stream";
 }
 
+// Returns `arguments` with the type that they would get in this declaration.
+std::string with_type_of(const Vhost& vhost, QueueDeclaration wanted, const QueueRecord* current,
+                         const std::string& arguments) {
+  wanted.arguments = arguments;
+  return arguments_of(vhost, wanted, current);
+}
+
 // Returns the sets of arguments that the file has or had for the queue, if the client declares one.
 // `current` is the queue that exists, or null.
 const FileOrigins::QueueArguments* find_file_arguments(const Control& control, const Vhost& vhost,
@@ -37,9 +44,7 @@ const FileOrigins::QueueArguments* find_file_arguments(const Control& control, c
   if (known == control.origins.queue_arguments.end() || wanted.origin != config::Origin::kClient)
     return nullptr;
   const auto completed = [&](const std::string& arguments) {
-    QueueDeclaration other = wanted;
-    other.arguments = arguments;
-    return arguments_of(vhost, other, current);
+    return with_type_of(vhost, wanted, current, arguments);
   };
   const std::vector<config::QueueDefinition>& sets = known->second.sets;
   const std::string arguments = completed(wanted.arguments);
@@ -89,7 +94,7 @@ ErrorResult compare_queue(const Control& control, const Vhost& vhost, const Queu
   if (!error || wanted.origin != config::Origin::kClient) return error;
   if (find_file_arguments(control, vhost, wanted, &record) != nullptr) return std::nullopt;
   for (const std::string& previous : record.previous_arguments) {
-    if (!compare(previous)) return std::nullopt;
+    if (!compare(with_type_of(vhost, wanted, &record, previous))) return std::nullopt;
   }
   return error;
 }
