@@ -67,7 +67,13 @@ void bind_to(Control& control, Vhost& vhost, const ExchangeRecord& source,
   }
   // The answer for a binding that is there does not depend on whether its origin can be stored.
   if (!add_binding(control, vhost, change.binding, change.origin, by_management)) {
-    return turn.wait_for_pending(reply, again);
+    // A new mark must count as a pending change.
+    control.origins.marks.finish_turn(turn);
+    const auto answer = [reply](Loop& loop) { reply(loop, std::nullopt); };
+    return turn.wait_for_pending(answer, [&control, change, answer, again](const auto&) {
+      const Vhost* same = control.vhosts.find(change.vhost);
+      same != nullptr && same->routes.contains(change.binding) ? answer(control.loop) : again();
+    });
   }
   // The configuration's own warnings name the line of the file.
   if (is_of_run_time) {
