@@ -23,7 +23,7 @@ function vhostChooser(vhost) {
 }
 
 export default function () {
-  const vhost = param('vhost') || vhostNames()[0];
+  const vhost = param('vhost') || param('in') || vhostNames()[0];
   if (!vhost) return [heading(t('map')), t('none')];
   const path = () =>
     withQuery(at`map/${vhost}`, Object.fromEntries(['q', 'kind', 'first', 'last'].map((name) => [name, param(name)])));
