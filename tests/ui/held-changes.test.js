@@ -14,7 +14,7 @@ pageTest(
     it.writeConfig(limitedJobs(10));
     await eventually(async () => (await it.api('GET', 'configuration/reload')).held.length > 0);
     await it.visit('queue', { vhost: '/', name: 'jobs', tab: 'settings' });
-    await held.getByRole('listitem').filter({ hasText: 'jobs' }).first().waitFor();
+    await held.getByRole('listitem').filter({ hasText: 'max-length 1000 -> 10' }).first().waitFor();
     await it.follow('Review configuration file');
     await it.page.locator('h2:focus', { hasText: 'Configuration file' }).waitFor();
   },

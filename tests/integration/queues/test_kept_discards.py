@@ -37,6 +37,11 @@ def reload(api, discarded=True, **limits):
     api.daemon.reload(configuration(discarded, limits=PAGING | limits), "configuration reloaded")
 
 
+def reload_with_loss(api, discarded):
+    api.daemon.write_config(configuration(discarded, limits=PAGING))
+    api("POST", "configuration/reload", {"allow_loss": True})
+
+
 def send(channel, exchange, key, *bodies, **properties):
     sender = channel.connection.channel()
     sender.call("confirm.select")
@@ -177,7 +182,7 @@ def test_the_bounds_hold_for_all_vhosts_and_the_oldest_of_the_largest_go_first(a
     assert numbers_in(api, "queues/v/" + KEPT) == list(range(100))
     api("DELETE", f"queues/v/{KEPT}/contents")
 
-    reload(api, {"max_bytes": 100_000})
+    reload_with_loss(api, {"max_bytes": 100_000})
     send(channel, "", "nowhere", "x" * 100_000)
     assert counted(api, "not_kept") == 1
     send(channel, "", channel.queue("q", durable=True), *numbered(300))
@@ -187,7 +192,7 @@ def test_the_bounds_hold_for_all_vhosts_and_the_oldest_of_the_largest_go_first(a
     send(channel, "", "nowhere", *[""] * 50, headers={"large": "x" * 30000})
     channel.await_ready(KEPT, 3)
 
-    reload(api, {"max_age": "1ms"})
+    reload_with_loss(api, {"max_age": "1ms"})
     channel.await_ready(KEPT, 0)
     api("DELETE", "vhosts/v")
 
@@ -202,7 +207,7 @@ def test_unacked_messages_count_towards_the_bound(api, channel, open_channel):
     reader.consume(KEPT)
     send(channel, "", "nowhere", *numbered(3))
     last = reader.deliveries(3)[-1]
-    reload(api, {"max_bytes": 25_000})
+    reload_with_loss(api, {"max_bytes": 25_000})
     eventually(lambda: not next_is_kept())
     api("PUT", "vhosts/v", {})
     other = open_channel(vhost="v")
