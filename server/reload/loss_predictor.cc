@@ -293,12 +293,11 @@ void LossPredictor::review_limits(const PlanName& name, const Queue& queue) {
   add(config::kAgeLimit, "would shorten the life of " + messages);
   if (queue.keeps_dead_letters || !config::kMessageTtlLimit.is_lowered(old, fresh)) return;
   // The file may uncover a run-time policy, under which no message keeps its deadline.
-  if (plan_.policies.is_of_run_time(queue.after.policy.find(config::kMessageTtlLimit.key))) {
+  if (plan_.policies.is_of_run_time(queue.after.policy.find(config::kMessageTtlLimit.key)) ||
+      (arriving > 0 && !fresh.dead_letter_exchange && is_wrong_unit(queue))) {
     add(config::kMessageTtlLimit, "would shorten the life of " + messages);
   } else if (expires_behind(backlog, queue)) {
     add(config::kMessageTtlLimit, "would let new messages expire behind " + messages);
-  } else if (arriving > 0 && !fresh.dead_letter_exchange && is_wrong_unit(queue)) {
-    add(config::kMessageTtlLimit, "would shorten the life of " + messages);
   }
 }
 

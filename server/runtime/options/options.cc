@@ -167,9 +167,9 @@ void note_unloaded_files(const Options& options, config::Configuration* configur
   const std::string advice =
       reads_own ? "Name it under `include` or `definitions` in " + own.string()
                 : "Rename it to " + own.filename().string() + ", name it in LEVERET_CONFIG_FILE";
+  const std::string problem = " is not loaded. " + advice + ", or remove it";
   for (const std::string& file : files)
-    configuration->add_finding("setting_ignored",
-                               file + " is not loaded. " + advice + ", or remove it");
+    configuration->add_finding("setting_ignored", file + problem);
 }
 
 // One listener takes the place of the plain ones, or if all have TLS, of those.
