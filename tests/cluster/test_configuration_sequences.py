@@ -165,7 +165,8 @@ class Sequence:
 @pytest.mark.parametrize("seed", SEEDS)
 def test_every_sequence_keeps_the_three_rules(cluster, seed):
     it = Sequence(cluster, seed)
-    for step in it.draw.choices([it.reload, it.signal_leader, it.add_user, it.bind_as_client, it.fail_over, it.restart_all],
+    for step in it.draw.choices([it.reload, it.signal_leader, it.add_user, it.bind_as_client, it.fail_over,
+                                 it.restart_all],
                                 [3, 2, 1, 1, 3, 1], k=STEPS):
         step()
         print(step.__name__, it.applied)

@@ -58,4 +58,5 @@ class FileBroker(Api):
         return [it for it in self("GET", "attention") if it["trouble"] == trouble]
 
     def routes(self, source):
-        return sorted((it["destination"], it["routing_key"]) for it in self("GET", "bindings") if it["source"] == source)
+        bindings = self("GET", "bindings")
+        return sorted((it["destination"], it["routing_key"]) for it in bindings if it["source"] == source)

@@ -32,7 +32,8 @@ def ttl_files(is_argument):
     return lambda ttl: (ARGUMENTS if is_argument else POLICY) % f"{prefix}message-ttl: {ttl}, {route}"
 
 
-@pytest.mark.parametrize(("way", "is_argument"), [*((way, True) for way in WAYS), ("reload", False), ("restart", False)])
+@pytest.mark.parametrize(("way", "is_argument"),
+                         [*((way, True) for way in WAYS), ("reload", False), ("restart", False)])
 def test_waiting_messages_keep_their_deadlines_and_new_ones_get_the_shorter_ttl(start, way, is_argument):
     file = ttl_files(is_argument)
     broker = start(file("48h"))
@@ -68,7 +69,8 @@ def test_a_wrong_unit_is_held_back(start, way):
     broker = start(ARGUMENTS % "x-message-ttl: 10h")
     broker.publish("jobs", 5)
     broker.apply(way, ARGUMENTS % "x-message-ttl: 9m")
-    assert broker.held() == ["queue 'jobs' in vhost '/': message-ttl 10h -> 9m would let new messages expire behind 5 messages"]
+    assert broker.held() == [
+        "queue 'jobs' in vhost '/': message-ttl 10h -> 9m would let new messages expire behind 5 messages"]
     assert broker("GET", "queues/%2F/jobs")["arguments"] == {"x-message-ttl": 36_000_000}
 
 
@@ -140,7 +142,8 @@ def test_a_reload_holds_back_the_loss_of_a_dead_letter_route(start):
 
 @pytest.mark.parametrize("way", ["reload", "restart"])
 @pytest.mark.parametrize(("exchange", "binding", "is_kept"), [
-    ("topic", "routing_key: 'jobs.#'", True), ("direct", "routing_key: jobs", True), ("direct", "routing_key: x", False),
+    ("topic", "routing_key: 'jobs.#'", True), ("direct", "routing_key: jobs", True),
+    ("direct", "routing_key: x", False),
     ("x-router", "arguments: {x-rule: size > 5}", True), ("x-router", "arguments: {x-rule: size > 50}", False),
     ("direct, arguments: {alternate-exchange: amq.fanout}", "routing_key: x", True)])
 def test_the_real_router_says_whether_dead_letters_are_kept(start, way, exchange, binding, is_kept):
@@ -171,7 +174,8 @@ def test_only_the_bindings_that_waiting_messages_need_are_held(start):
 
 def test_an_alternate_argument_stays_for_waiting_messages(start):
     text = ARGUMENTS % "x-message-ttl: 1h, x-dead-letter-exchange: dlx" + (
-        "exchanges: [{name: dlx, arguments: {alternate-exchange: %s}}]\nbindings: [{source: amq.fanout, destination: dead}]")
+        "exchanges: [{name: dlx, arguments: {alternate-exchange: %s}}]\n"
+        "bindings: [{source: amq.fanout, destination: dead}]")
     broker = start(text % "amq.fanout")
     broker.publish("jobs")
     for way in WAYS:
@@ -208,14 +212,15 @@ def test_the_detailed_exit_code_tells_no_change_a_change_and_a_loss_apart(start)
     broker.ctl("reload", "--dry-run", "--detailed-exitcode")
 
 
-RETRY = ("queues: [{name: jobs, arguments: {x-message-ttl: 1h, x-dead-letter-exchange: '', x-dead-letter-routing-key: %s}},"
-         " {name: dead, arguments: {%s}}, {name: other, arguments: {%s}}]")
+RETRY = ("queues: [{name: jobs, arguments: {x-message-ttl: 1h, x-dead-letter-exchange: '',"
+         " x-dead-letter-routing-key: %s}}, {name: dead, arguments: {%s}}, {name: other, arguments: {%s}}]")
 
 
 @pytest.mark.parametrize("way", ["reload", "restart"])
 @pytest.mark.parametrize(("change", "is_held"), [
-    (("other", "", "x-max-length: 3"), True), (("other", "", "x-max-length: 20"), False), (("dead", "x-expires: 3s", ""), True),
-    (("dead", "x-message-ttl: 2s", ""), True), (("dead", "x-message-ttl: 1h", ""), False), (("dead", "", "x-expires: 1h"), False)])
+    (("other", "", "x-max-length: 3"), True), (("other", "", "x-max-length: 20"), False),
+    (("dead", "x-expires: 3s", ""), True), (("dead", "x-message-ttl: 2s", ""), True),
+    (("dead", "x-message-ttl: 1h", ""), False), (("dead", "", "x-expires: 1h"), False)])
 def test_messages_that_wait_for_their_ttl_count_at_their_destination(start, way, change, is_held):
     broker = start(RETRY % ("dead", "", ""))
     broker.publish("jobs", 20)

@@ -22,7 +22,8 @@ def bind_in_ui(broker):
 
 def bind_by_import(broker):
     broker("POST", "definitions", {"bindings": [
-        {"vhost": "/", "source": "amq.direct", "destination": "jobs", "destination_type": "queue", "routing_key": "old"}]})
+        {"vhost": "/", "source": "amq.direct", "destination": "jobs", "destination_type": "queue",
+         "routing_key": "old"}]})
 
 
 def bind_as_client(broker):
@@ -151,7 +152,8 @@ def test_the_plan_warns_when_an_exchange_in_use_loses_its_last_binding(start):
 def test_every_way_logs_its_plan(start, way):
     text = ("users: [{name: guest, password: guest, tags: [administrator]}, %s]\n"
             "queues: [{name: jobs, arguments: {x-message-ttl: %s}}]\n"
-            "shovels: [{name: s, value: {src-uri: 'amqp://guest:%s@', src-queue: a, dest-uri: 'amqp://', dest-queue: b}}]")
+            "shovels: [{name: s, value: {src-uri: 'amqp://guest:%s@', src-queue: a, "
+            "dest-uri: 'amqp://', dest-queue: b}}]")
     broker = start(text % ("", "48h", "hidden1"))
     assert "start: add: queue 'jobs'" in broker.daemon.output()
     changed = text % ("{name: carol, password: hidden, tags: [administrator]}", "24h", "hidden2")

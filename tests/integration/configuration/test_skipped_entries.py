@@ -117,7 +117,8 @@ def with_misspelt_key(section, position, key, typo):
 @pytest.mark.parametrize("way", ["reload", "restart"])
 @pytest.mark.parametrize("typo", [
     ("bindings", 0, "routing_key", "routing_kye"), ("queues", 2, "vhost", "vhots"), ("users", 1, "password", "pasword"),
-    ("users", 1, "tags", "tgas"), ("queues", 1, "arguments", "argumnets"), ("queues", 1, "x-max-length", "x-max-lenght"),
+    ("users", 1, "tags", "tgas"), ("queues", 1, "arguments", "argumnets"),
+    ("queues", 1, "x-max-length", "x-max-lenght"),
     ("policies", 0, "overflow", "overflw"), ("permissions", 2, "vhost", "vost")], ids=lambda it: it[3])
 def test_a_misspelt_key_changes_nothing(running, typo, way):
     before = state_of(running)
