@@ -8,9 +8,8 @@
 
 namespace leveret {
 
-// Starts a thread under a name of at most 15 characters, as ps and top show it. SIGHUP, SIGINT,
-// SIGTERM and SIGUSR1 are left to whoever waits for them: they interrupt no system call elsewhere,
-// and cannot reach a thread that is only being set up.
+// Starts a thread under a name of at most 15 characters, as ps and top show it. The thread blocks
+// SIGHUP, SIGINT, SIGTERM and SIGUSR1 from its start, so they interrupt none of its system calls.
 template <typename Function>
 std::thread start_thread(std::string name, Function function) {
   sigset_t left_out;
