@@ -30,7 +30,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
       settings_(configuration_.initial_settings()),
       loops_(clock, settings_.data_dir, settings_.cluster->secret, cluster::Node::kTickMs,
              network_callbacks()),
-      forwarder_(loops_, settings_.cluster->node),
+      forwarder_(loops_),
       node_(loops_.env(), *settings_.cluster, node_events()),
       sockets_(loops_.ports_loop(), settings_, configuration_.credentials(),
                std::bind_front(&ClusterProcess::accept, this)),
@@ -50,7 +50,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
   node_.set_digests(configuration_.summary().digests);
   node_.set_disk_limit(Alarms::disk_limit_of(settings_.limits));
   node_.set_started_at(clock.now_ms() - process_age_ms());
-  loops_.set_node_name(settings_.cluster->node);
+  loops_.identity().set(node_.identity());
 }
 
 ClusterProcess::~ClusterProcess() {
@@ -77,7 +77,7 @@ cluster::Node::Events ClusterProcess::node_events() {
   events.elected = std::bind_front(&NodeLifecycle::elected, &lifecycle_);
   events.deposed = std::bind_front(&ClusterProcess::on_deposed, this);
   events.follower_lost = [this](const cluster::Member& lost) {
-    loops_.drop_tunnels(lost.name, lost.address);
+    loops_.drop_tunnels({lost.name, lost.address});
   };
   events.preferred_ready = std::bind_front(&ClusterProcess::hand_over_to_preferred, this);
   return events;
@@ -201,6 +201,8 @@ void ClusterProcess::begin_serving() {
 
 void ClusterProcess::tick() {
   node_.tick();
+  if (auto own = node_.identity(); own != *loops_.identity().get())
+    loops_.identity().set(std::move(own));
   update_leader();
   const ProgressWatch::Stall stall = broker_stall();
   if (!stall.problem.empty()) node_.yield_leadership(stall.problem, /*for_space=*/!stall.is_hang);
@@ -213,9 +215,9 @@ ProgressWatch::Stall ClusterProcess::broker_stall() const {
 }
 
 void ClusterProcess::update_leader() {
-  const std::string address = node_.serving_address();
-  forwarder_.set_leader(address);
-  if (address.empty() || has_logged_startup_) return;
+  const std::string target = node_.serving_target();
+  forwarder_.set_leader(target);
+  if (target.empty() || has_logged_startup_) return;
   has_logged_startup_ = true;
   spdlog::info("Server startup complete");
 }

@@ -75,7 +75,7 @@ std::string ClusterReload::send(const replication::PeerStatus& node, const char*
   request.target = "/reload";
   request.headers[kAskForFile] = "true";
   request.body = std::move(body);
-  auto answer = forwarder_.send_to(node.address, kNodeService, request);
+  auto answer = forwarder_.send_to({node.name, node.address}, kNodeService, request);
   if (!answer || answer->status != 200)
     throw std::runtime_error("the node does not answer, or runs an earlier release");
   return std::move(answer->body);

@@ -6,10 +6,10 @@
 
 namespace leveret::server {
 
-void LeaderForwarder::set_leader(const std::string& address) {
-  if (address == *leader_.get()) return;
-  leader_.set(address);
-  loops_.post_to_relay([address](Relay& target) { target.set_leader(address); });
+void LeaderForwarder::set_leader(const std::string& target) {
+  if (target == *leader_.get()) return;
+  leader_.set(target);
+  loops_.post_to_relay([target](Relay& relay) { relay.set_leader(target); });
 }
 
 void LeaderForwarder::relay(Service service, std::unique_ptr<Transport> client) {
@@ -21,18 +21,20 @@ void LeaderForwarder::relay(Service service, std::unique_ptr<Transport> client) 
 }
 
 std::optional<HttpResponse> LeaderForwarder::forward(const HttpRequest& request) const {
-  return send_to(*leader_.get(), Service::kLocal, request);
+  return send_to(replication::Target::parse(*leader_.get()), Service::kLocal, request);
 }
 
-std::optional<HttpResponse> LeaderForwarder::send_to(const std::string& address, Service service,
+std::optional<HttpResponse> LeaderForwarder::send_to(const replication::Target& target,
+                                                     Service service,
                                                      const HttpRequest& request) const {
-  const auto node = config::PeerAddress::parse(address);
+  const auto node = config::PeerAddress::parse(target.address);
   if (!node) return std::nullopt;
+  const auto own = loops_.identity().get();
+  const TunnelRequest tunnel{service, {}, {}, own->node, own->with_node(target.node)};
   std::optional<ClientStream> stream;
   try {
     stream.emplace(node->host, node->port, loops_.tls(), WaitTimeout{std::chrono::seconds(1)});
-    append_framed(replication::encode(TunnelRequest{service, {}, {}, node_name_}),
-                  stream->output());
+    append_framed(replication::encode(tunnel), stream->output());
     stream->receive(stream->deadline());
   } catch (const std::runtime_error&) {
     return std::nullopt;

@@ -18,25 +18,23 @@ inline constexpr Service kNodeService = Service::kMetrics;
 // Knows which leader serves, and sends a follower's clients and leveretctl requests to it.
 class LeaderForwarder {
  public:
-  // `loops` must outlive this object. `node_name` is this node's own name.
-  LeaderForwarder(PeerLoops& loops, std::string node_name)
-      : loops_(loops), node_name_(std::move(node_name)) {}
+  // `loops` must outlive this object.
+  explicit LeaderForwarder(PeerLoops& loops) : loops_(loops) {}
 
-  // `address`: HOST:PORT of the leader's cluster port, or empty if no leader serves. Only the
-  // replica's thread calls this.
-  void set_leader(const std::string& address);
+  // `target`: the text of the leader's Target, or empty if no leader serves. Only the replica's
+  // thread calls this.
+  void set_leader(const std::string& target);
   // Passes an AMQP or management connection to the relay. Any thread.
   void relay(Service service, std::unique_ptr<Transport> client);
   // Blocks until the leader has answered. Returns nothing if no leader has accepted the request, so
   // that it is safe to try again. Throws std::runtime_error if the connection fails after that.
   std::optional<HttpResponse> forward(const HttpRequest& request) const;
-  // The same for the node at HOST:PORT.
-  std::optional<HttpResponse> send_to(const std::string& address, Service service,
+  // The same for any node.
+  std::optional<HttpResponse> send_to(const replication::Target& target, Service service,
                                       const HttpRequest& request) const;
 
  private:
   PeerLoops& loops_;
-  const std::string node_name_;
   Latest<std::string> leader_;
 };
 

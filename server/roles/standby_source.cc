@@ -36,6 +36,7 @@ StandbySource::StandbySource(const config::Settings& settings, const Clock& cloc
         replication::renew_cluster_id(loops_.env().disk, queue::store::draw_random));
   log_of(LogArea::kCluster)
       .info("listening for warm standbys on {}", loops_.listen(*settings.replication->listen));
+  loops_.identity().set({node_name(settings) + ":" + settings.data_dir, "", backlog_.cluster_id()});
   loops_.start(/*with_relay=*/false);
 }
 
@@ -58,6 +59,7 @@ void StandbySource::begin_serving() {
   // Running standbys reconnect within this time. A promoted standby may never get one of its own.
   constexpr MonotonicMs kReconnectMs = 6000;
   alone_from_ = loops_.env().clock.now_ms() + kReconnectMs;
+  loops_.identity().set({loops_.identity().get()->cluster, "", backlog_.cluster_id()});
   is_serving_ = true;
 }
 

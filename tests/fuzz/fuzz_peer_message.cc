@@ -39,7 +39,7 @@ void check_as_each(std::string_view fields) {
 extern "C" int leveret_fuzz_peer_message(const std::uint8_t* data, std::size_t size) {
   namespace cluster = leveret::cluster;
   const std::string_view input(reinterpret_cast<const char*>(data), size);
-  check_as_each<ListRequest, Listing, BlockRequest, Block, Pull, Pulled, StoredCheckpoint,
+  check_as_each<ListRequest, Listing, BlockRequest, Block, Pull, Pulled, Hello, StoredCheckpoint,
                 cluster::StatusHeartbeat, cluster::RaftMessage, cluster::Members,
                 cluster::HardState, cluster::AddressProbe, leveret::server::TunnelRequest>(input);
   if (const auto manifest = Manifest::parse(input)) {

@@ -50,7 +50,7 @@ std::vector<std::string> FileRepair::snapshot_sources() const {
       continue;
     // Followers are asked first, because the leader is busy with clients. A full one has old files.
     addresses.insert(heard.is_leader || heard.is_full ? addresses.end() : addresses.begin(),
-                     node_.address_of(*member));
+                     node_.target_of(*member));
   }
   return addresses;
 }
@@ -86,7 +86,7 @@ replication::Audit::Witnesses FileRepair::witnesses() const {
     const Peer* peer = node_.peers.find(member.id);
     if (member.votes && peer != nullptr && !peer->status.files_differ &&
         !peer->status.fetches_files)
-      found.addresses.push_back(node_.address_of(member));
+      found.addresses.push_back(node_.target_of(member));
   }
   return found;
 }

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/ha/replication/wire.h"
+#include "server/ha/replication/identity.h"
 
 namespace leveret::cluster {
 
@@ -16,6 +16,10 @@ struct Member {
     visit(self.id, self.name, self.address, self.votes);
   }
   bool operator==(const Member&) const = default;
+  // What Environment::send() takes to reach this member there.
+  std::string target_at(const std::string& where) const {
+    return replication::Target{name, where}.text();
+  }
 
   // A random number that is created with the data directory. A node that has lost its disk gets a
   // new id, and so is not a member, even if its name is the same.

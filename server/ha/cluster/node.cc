@@ -156,14 +156,14 @@ void Node::send_to(std::uint64_t id, const std::string& head, std::string_view t
   // The stored address is avoided while there is a sign that it is outdated. If these nodes run on
   // copies of another cluster's directories, it leads to that cluster.
   if (peer == nullptr) {
-    if (member != nullptr) send(context_.configured_address_of(*member));
+    if (member != nullptr) send(context_.configured_target_of(*member));
     return;
   }
   // A full node refuses entries, and the engine would repeat them with every heartbeat.
   if (!tail.empty() && peer->status.is_full && peer->status.damage.empty()) return;
   const bool uses_route = member == nullptr || (peer->status.self.address != member->address &&
                                                 context_.peers.is_probing(*peer));
-  send(uses_route ? peer->route : context_.address_of(*member));
+  send(uses_route ? peer->route : context_.target_of(*member));
 }
 
 void Node::describe_role(StatusHeartbeat* own) const {
@@ -406,18 +406,28 @@ std::string Node::command(const replication::Command& command) {
 
 replication::Status Node::status() const {
   replication::Status report = make_status_report(context_, exchange_.own_status());
-  report.serving = !serving_address().empty();
+  report.serving = !serving_target().empty();
   report.leader_changes = leader_changes_;
   standbys_.tracker().add_status(context_.needed_format, &report.peers);
   return report;
 }
 
-std::string Node::serving_address() const {
-  if (leadership_) return leadership_->is_serving() ? context_.own_address() : "";
+replication::Identity Node::identity() const {
+  replication::Identity own{context_.settings.name, context_.settings.node, context_.cluster_id()};
+  for (const Recovery& it : context_.hard_state.recoveries)
+    own.former_ids.push_back(it.former_cluster_id);
+  return own;
+}
+
+std::string Node::serving_target() const {
+  if (leadership_) {
+    if (!leadership_->is_serving()) return "";
+    return replication::Target{context_.settings.node, context_.own_address()}.text();
+  }
   const Peer* leader = context_.leader_peer();
   if (leader == nullptr || !leader->status.is_serving) return "";
   const Member* member = consensus()->members().find(leader->status.self.id);
-  return member == nullptr ? leader->status.self.address : context_.address_of(*member);
+  return context_.target_of(member == nullptr ? leader->status.self : *member);
 }
 
 }  // namespace leveret::cluster

@@ -81,8 +81,9 @@ class Node {
   // hand_over().
   std::string command(const replication::Command& command);
   replication::Status status() const;
-  // The cluster address of the leader whose broker accepts clients. Empty if there is none.
-  std::string serving_address() const;
+  replication::Identity identity() const;
+  // The text of the Target of the leader whose broker accepts clients. Empty if there is none.
+  std::string serving_target() const;
   // See Controls::lease_until. Any thread may read the value.
   const std::atomic<MonotonicMs>& lease_until() const { return lease_.until(); }
   const replication::Replica& replica() const { return context_.replica; }

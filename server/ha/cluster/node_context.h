@@ -33,10 +33,11 @@ struct NodeContext {
     return peer != nullptr && peer->is_address_confirmed ? peer->status.self.address
                                                          : member.address;
   }
-  // The member's address in this node's configuration, or else the stored one.
-  std::string configured_address_of(const Member& member) const {
+  std::string target_of(const Member& member) const { return member.target_at(address_of(member)); }
+  // Uses the member's address in this node's configuration, or else the stored one.
+  std::string configured_target_of(const Member& member) const {
     const auto at = settings.nodes.find(member.name);
-    return at == settings.nodes.end() ? member.address : at->second.text();
+    return member.target_at(at == settings.nodes.end() ? member.address : at->second.text());
   }
   // Returns null if this node is the leader, knows no leader, or does not hear it.
   const Peer* leader_peer() const {

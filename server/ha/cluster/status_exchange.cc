@@ -76,24 +76,33 @@ void StatusExchange::send() {
   send_at_ = node_.now() + std::min(node_.settings.election_timeout_ms / 3, kIntervalMaxMs);
   node_.replica.measure_free_space();
   const StatusHeartbeat own = own_status();
-  std::set<std::string> addresses;
+  const std::string message = replication::encode(own);
+  for (const std::string& target : targets(own)) node_.env.send_urgent(target, message);
+  retain_log_for_peers(own);
+}
+
+std::set<std::string> StatusExchange::targets(const StatusHeartbeat& own) const {
+  std::set<std::string> all;
   const auto add_others = [&](const Members& members) {
     for (const Member& member : members.all) {
       if (member.name == own.self.name) continue;
-      addresses.insert(node_.address_of(member));
+      all.insert(node_.target_of(member));
       // If both nodes have moved, only the configuration says where the other one is.
-      if (node_.peers.find(member.id) == nullptr)
-        addresses.insert(node_.configured_address_of(member));
+      if (node_.peers.find(member.id) == nullptr) all.insert(node_.configured_target_of(member));
     }
   };
   add_others(own.members);
-  // A new node must reach the leader that will add it, which its configuration may not list.
+  // The leader may have joined while this node was away, and may not know where this node is.
   for (const Peer* peer : node_.peers.all()) {
-    if (own.cluster_id == 0 && peer->status.cluster_id != 0) add_others(peer->status.members);
+    if (peer->status.members.index > own.members.index) add_others(peer->status.members);
   }
-  const std::string message = replication::encode(own);
-  for (const std::string& address : addresses) node_.env.send_urgent(address, message);
-  retain_log_for_peers(own);
+  // All members that this node knows may have been replaced.
+  if (!own.is_leader && node_.leader_peer() == nullptr && own.members.voters() > 1) {
+    for (const auto& [name, address] : node_.settings.nodes) {
+      if (name != own.self.name) all.insert(replication::Target{name, address.text()}.text());
+    }
+  }
+  return all;
 }
 
 void StatusExchange::retain_log_for_peers(const StatusHeartbeat& own) {
@@ -119,7 +128,7 @@ void StatusExchange::receive(const std::string& route, StatusHeartbeat heard) {
   const Member* member = node_.consensus ? node_.consensus->members().find(sender) : nullptr;
   const bool is_member = member != nullptr;
   const bool is_non_member = node_.consensus && !is_member;
-  const std::string answer_to = is_member ? node_.address_of(*member) : route;
+  const std::string answer_to = is_member ? node_.target_of(*member) : route;
   if (is_member) node_.env.heard(answer_to, route);
   warn_about(heard, is_non_member);
   if (!callbacks_.accept(heard)) return;
@@ -158,7 +167,8 @@ void StatusExchange::probe_address(const Peer& peer) const {
   // The probes go on until the peer has stored its address, because a leader waits for one.
   if (differs_in(peer.status.members) ||
       (node_.consensus && differs_in(node_.consensus->members())))
-    node_.env.send_urgent(self.address, replication::encode(AddressProbe{self.id, self.address}));
+    node_.env.send_urgent(self.target_at(self.address),
+                          replication::encode(AddressProbe{self.id, self.address}));
 }
 
 void StatusExchange::receive(const std::string& route, AddressProbe probe) {

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,6 +42,7 @@ class StatusExchange {
  private:
   void describe_consensus(StatusHeartbeat* own) const;
   std::vector<Lag> lags() const;
+  std::set<std::string> targets(const StatusHeartbeat& own) const;
   void retain_log_for_peers(const StatusHeartbeat& own);
   void probe_address(const Peer& peer) const;
   void answer(const std::string& to) const;

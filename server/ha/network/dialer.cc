@@ -49,8 +49,10 @@ void Dialer::look_up(const std::string& name) {
     }
     loop_.post([this, name, found](Loop& loop) {
       Host& known = hosts_[name];
+      const bool has_moved = known.address && found.address && known.address != found.address;
       // The last known address stays in use, so that a DNS outage does not stop the cluster.
       known = {found.address ? found.address : known.address, found.problem, loop.now() + 1000};
+      if (has_moved) moved_();
     });
   });
 }

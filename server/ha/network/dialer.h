@@ -1,5 +1,6 @@
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -20,7 +21,10 @@ namespace leveret::server {
 // Home loop: the one given.
 class Dialer {
  public:
-  Dialer(Loop& loop, std::shared_ptr<const TlsContext> tls) : loop_(loop), tls_(std::move(tls)) {}
+  // moved() runs when a name has got another address. Attempts at the previous one may hang.
+  Dialer(
+      Loop& loop, std::shared_ptr<const TlsContext> tls, std::function<void()> moved = [] {})
+      : loop_(loop), tls_(std::move(tls)), moved_(std::move(moved)) {}
 
   // Starts to connect. The TLS handshake on the returned transport shows whether that succeeds.
   // Returns null and sets *problem if the attempt has failed at once, or if the name is not
@@ -38,6 +42,7 @@ class Dialer {
 
   Loop& loop_;
   const std::shared_ptr<const TlsContext> tls_;
+  const std::function<void()> moved_;
   std::map<std::string, Host> hosts_;
   Workers resolvers_{"resolver", 4};
 };

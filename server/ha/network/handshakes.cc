@@ -90,7 +90,7 @@ void Handshakes::open_tunnel(const TunnelRequest& request,
                              std::unique_ptr<TlsTransport> transport) {
   OutputQueue answer;
   answer.buffer().append(&kTunnelOpen, 1);
-  if (callbacks_.takes_tunnels(request.service.known().value()) &&
+  if (callbacks_.takes_tunnel(request) &&
       transport->write(answer).status == Transport::Status::kMore)
     callbacks_.tunnel(request, std::move(transport));
 }

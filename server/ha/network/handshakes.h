@@ -29,7 +29,7 @@ class Handshakes {
   using OnLink = std::function<void(std::shared_ptr<OpenedLink>)>;
   struct Callbacks {
     OnLink link;  // receives each incoming link
-    std::function<bool(Service)> takes_tunnels;
+    std::function<bool(const TunnelRequest&)> takes_tunnel;
     std::function<void(const TunnelRequest&, std::unique_ptr<Transport>)> tunnel;
   };
 

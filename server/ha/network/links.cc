@@ -16,13 +16,18 @@ constexpr std::size_t kLinkReadBytes = 256 * 1024;
 // Smaller messages cost little if they are sent twice.
 constexpr std::size_t kRepeatedMessageMin = 4096;
 constexpr MonotonicMs kDialAgainMs = 50;
+constexpr MonotonicMs kDialAfterRefusalMs = 250;
 constexpr MonotonicMs kStallCheckMs = 20;
 // Nodes send a status heartbeat at least five times in this time.
 constexpr MonotonicMs kReverseLinkMs = 1000;
 
-// The first message of every link. It shows the other side at once that this is no tunnel. Version
-// 0.1.0 ignores it as an unknown kind.
-constexpr char kLinkHello = static_cast<char>(replication::Kind::kHello);
+std::string describe_refusal(const replication::Hello& answer) {
+  const replication::Identity& found = answer.identity;
+  if (answer.admission == replication::Admission::kOtherNode)
+    return "node " + found.node + " answers there";
+  if (found.node.empty()) return "a broker with other data answers there: " + found.cluster;
+  return "node " + found.node + " of another cluster, named " + found.cluster + ", answers there";
+}
 
 }  // namespace
 
@@ -38,8 +43,13 @@ void Links::Outbox::add(std::string_view message, std::string_view tail, std::si
   if (!overflows) append_framed(message, bytes.buffer(), tail);
 }
 
-Links::Links(Loop& loop, Handshakes& handshakes, std::size_t output_max, Receive receive)
-    : loop_(loop), handshakes_(handshakes), output_max_(output_max), receive_(std::move(receive)) {
+Links::Links(Loop& loop, Handshakes& handshakes, const OwnIdentity& own, std::size_t output_max,
+             Receive receive)
+    : loop_(loop),
+      handshakes_(handshakes),
+      own_(own),
+      output_max_(output_max),
+      receive_(std::move(receive)) {
   loop.at(Step::kAnswer, [this] {
     for (const ConnectionId id : std::exchange(write_first_, {})) write(id);
     for (const ConnectionId id : std::exchange(write_next_, {})) write(id);
@@ -124,11 +134,11 @@ void Links::enqueue(ConnectionId id, Lane lane, std::string_view message, std::s
   }
 }
 
-void Links::heard(const std::string& address, const std::string& route) {
+void Links::heard(const std::string& target, const std::string& route) {
   loop_.assert_home();
   const auto at = incoming_.find(route);
   if (at == incoming_.end()) return;
-  Destination& destination = destinations_[address];
+  Destination& destination = destinations_[target];
   destination.heard_at = loop_.now();
   if (destination.reverse_link == at->second) return;
   destination.reverse_link = at->second;
@@ -138,34 +148,34 @@ void Links::heard(const std::string& address, const std::string& route) {
     outlet.dial_at = 0;
     outlet.has_failed = false;
   }
-  if (!works(destination.outlet(Lane::kUrgent).link)) dial(address, Lane::kUrgent);
+  if (!works(destination.outlet(Lane::kUrgent).link)) dial(target, Lane::kUrgent);
 }
 
-std::string Links::source_host_of(const std::string& address) const {
+std::string Links::source_host_of(const std::string& target) const {
   loop_.assert_home();
-  const auto at = destinations_.find(address);
+  const auto at = destinations_.find(target);
   if (at == destinations_.end()) return "";
   for (const auto& [other, destination] : destinations_) {
-    if (other != address && destination.source_host == at->second.source_host) return "";
+    if (other != target && destination.source_host == at->second.source_host) return "";
   }
   return at->second.source_host;
 }
 
-void Links::dial(const std::string& address, Lane lane) {
-  Outlet& outlet = destinations_.at(address).outlet(lane);
+void Links::dial(const std::string& target, Lane lane) {
+  Outlet& outlet = destinations_.at(target).outlet(lane);
   if (outlet.is_dialing || loop_.now() < outlet.dial_at) return;
-  const auto parsed = config::PeerAddress::parse(address);
+  const auto parsed = config::PeerAddress::parse(replication::Target::parse(target).address);
   if (!parsed) return;
   outlet.is_dialing = true;
-  handshakes_.dial(*parsed, [this, address, lane](std::shared_ptr<OpenedLink> opened) {
-    loop_.post([this, address, lane, opened = std::move(opened)](Loop&) {
-      on_dialed(address, lane, *opened);
+  handshakes_.dial(*parsed, [this, target, lane](std::shared_ptr<OpenedLink> opened) {
+    loop_.post([this, target, lane, opened = std::move(opened)](Loop&) {
+      on_dialed(target, lane, *opened);
     });
   });
 }
 
-void Links::on_dialed(const std::string& address, Lane lane, OpenedLink& opened) {
-  Destination& destination = destinations_.at(address);
+void Links::on_dialed(const std::string& target, Lane lane, OpenedLink& opened) {
+  Destination& destination = destinations_.at(target);
   Outlet& outlet = destination.outlet(lane);
   Outbox waiting = std::exchange(outlet.waiting, {});
   outlet.is_dialing = false;
@@ -174,16 +184,40 @@ void Links::on_dialed(const std::string& address, Lane lane, OpenedLink& opened)
   // The stalled connection has recovered in the meantime.
   if (works(outlet.link)) return;
   outlet.has_failed = !opened.transport;
-  if (outlet.has_failed) return log_link_error(address, opened.problem);
+  if (outlet.has_failed) return log_link_error(target, opened.problem);
   if (const auto stalled = links_.find(outlet.link); stalled != links_.end()) {
     discard_on_close(stalled->second.transport->descriptor());
     links_.erase(stalled);
   }
-  outlet.link = add(address, opened);
-  enqueue(outlet.link, lane, {&kLinkHello, 1});
+  outlet.link = add(target, opened);
+  const std::string node = replication::Target::parse(target).node;
+  const replication::Hello hello{node.empty() ? destination.source : own_.get()->with_node(node)};
+  // Messages follow at once, because an earlier release does not answer.
+  enqueue(outlet.link, lane, replication::encode(hello));
   links_.at(outlet.link).output.bytes.buffer().append(waiting.bytes.buffer().view());
-  if (!std::exchange(destination.last_error, "").empty())
-    log_of(LogArea::kCluster).info("{} is reachable again", address);
+  if (!destination.has_refused) log_recovery(target);
+}
+
+bool Links::take_hello(ConnectionId id, Link& link, const replication::Hello& hello) {
+  if (link.route.starts_with('(')) {
+    const auto own = own_.get();
+    link.admission = replication::admit(*own, hello.identity);
+    enqueue(id, Lane::kUrgent, replication::encode(replication::Hello{*own, link.admission}));
+    return true;
+  }
+  Destination& destination = destinations_.at(link.route);
+  destination.has_refused = hello.admission != replication::Admission::kAccepted;
+  if (!destination.has_refused) {
+    destination.source = hello.identity.with_node("");
+    log_recovery(link.route);
+    return true;
+  }
+  for (Outlet& outlet : destination.outlets) {
+    outlet.has_failed = true;
+    outlet.dial_at = loop_.now() + kDialAfterRefusalMs;
+  }
+  close(id, describe_refusal(hello));
+  return false;
 }
 
 void Links::serve(ConnectionId id) {
@@ -208,7 +242,15 @@ bool Links::take_messages(ConnectionId id, Link& link) {
     }
     if (link.input.size() < 4 + size) break;
     const std::string_view message = link.input.view().substr(4, size);
-    if (!message.starts_with(kLinkHello)) receive_(link.route, message);
+    // A node takes nothing from the status of another cluster, but reports its sender.
+    const bool is_foreign_status =
+        link.admission == replication::Admission::kOtherCluster &&
+        message.starts_with(static_cast<char>(replication::Kind::kStatusHeartbeat));
+    if (const auto hello = replication::decode<replication::Hello>(message)) {
+      if (!take_hello(id, link, *hello)) return false;
+    } else if (link.admission == replication::Admission::kAccepted || is_foreign_status) {
+      receive_(link.route, message);
+    }
     link.input.consume(4 + size);
   }
   return true;
@@ -232,11 +274,16 @@ void Links::close(ConnectionId id, const std::string& why) {
     incoming_.erase(at);
 }
 
-void Links::log_link_error(const std::string& address, const std::string& what) {
-  std::string& last_error = destinations_.at(address).last_error;
+void Links::log_recovery(const std::string& target) {
+  if (!std::exchange(destinations_.at(target).last_error, "").empty())
+    log_of(LogArea::kCluster).info("{} is reachable again", target);
+}
+
+void Links::log_link_error(const std::string& target, const std::string& what) {
+  std::string& last_error = destinations_.at(target).last_error;
   if (what.empty() || what == last_error) return;
   last_error = what;
-  log_of(LogArea::kCluster).warn("{} is not reached: {}", address, what);
+  log_of(LogArea::kCluster).warn("{} is not reached: {}", target, what);
 }
 
 }  // namespace leveret::server

@@ -26,20 +26,21 @@ class Links {
   // `route` can be passed to send() while that connection lasts.
   using Receive = std::function<void(const std::string& route, std::string_view message)>;
 
-  // `output_max`: bytes that may wait for one connection.
-  Links(Loop& loop, Handshakes& handshakes, std::size_t output_max, Receive receive);
+  // `output_max`: bytes that may wait for one connection. `own` must outlive this object.
+  Links(Loop& loop, Handshakes& handshakes, const OwnIdentity& own, std::size_t output_max,
+        Receive receive);
 
   // Any thread.
   void accept(std::shared_ptr<OpenedLink> opened);
-  // `to`: HOST:PORT, or a route. The route of an incoming connection has no lanes.
+  // `to`: a Target, or a route. The route of an incoming connection has no lanes.
   // `tail` is appended to the message.
   void send(const std::string& to, Lane lane, std::string_view message, std::string_view tail = {});
-  // Records that the node at `address` has just sent a message on `route`. That route is used
-  // instead of this node's own connections to the address while those are down.
-  void heard(const std::string& address, const std::string& route);
+  // Records that this Target has just sent a message on `route`. That route is used
+  // instead of this node's own connections to the target while those are down.
+  void heard(const std::string& target, const std::string& route);
   // The IP address from which that node connects. Empty if it is unknown, or if another node
   // connects from the same one.
-  std::string source_host_of(const std::string& address) const;
+  std::string source_host_of(const std::string& target) const;
 
  private:
   struct Outbox {
@@ -49,12 +50,14 @@ class Links {
     bool overflows = false;
   };
   struct Link {
-    std::string route;  // for an outgoing connection, this is the address
+    std::string route;  // for an outgoing connection, this is the target
     std::unique_ptr<TlsTransport> transport;
     Buffer input;
     Outbox output = {};
     bool is_stalled = false;
     MonotonicMs check_stall_at = 0;
+    // The other side closes a link that this one has refused, after it has read the reason.
+    replication::Admission admission = replication::Admission::kAccepted;
   };
   // This node's own connection for one lane.
   struct Outlet {
@@ -73,29 +76,35 @@ class Links {
     ConnectionId reverse_link;
     MonotonicMs heard_at = 0;
     std::string source_host;
+    bool has_refused = false;  // another machine has answered there
+    // A target without a node's name is a standby's source. This is what has last accepted it.
+    replication::Identity source;
   };
 
   ConnectionId add(std::string route, OpenedLink& opened);
   // True if the link exists and its data gets through.
   bool works(ConnectionId id);
   void enqueue(ConnectionId id, Lane lane, std::string_view message, std::string_view tail = {});
-  void dial(const std::string& address, Lane lane);
-  void on_dialed(const std::string& address, Lane lane, OpenedLink& opened);
+  void dial(const std::string& target, Lane lane);
+  void on_dialed(const std::string& target, Lane lane, OpenedLink& opened);
   void serve(ConnectionId id);
-  // Returns false if the link is gone.
+  // These two return false if the link is gone.
+  bool take_hello(ConnectionId id, Link& link, const replication::Hello& hello);
   bool take_messages(ConnectionId id, Link& link);
   void write(ConnectionId id);
   void close(ConnectionId id, const std::string& why);
-  void log_link_error(const std::string& address, const std::string& what);
+  void log_recovery(const std::string& target);
+  void log_link_error(const std::string& target, const std::string& what);
 
   Loop& loop_;
   Handshakes& handshakes_;
+  const OwnIdentity& own_;
   const std::size_t output_max_;
   const Receive receive_;
   std::uint64_t last_id_ = 0;
   std::map<ConnectionId, Link> links_;
   std::map<std::string, ConnectionId> incoming_;     // by route
-  std::map<std::string, Destination> destinations_;  // by address
+  std::map<std::string, Destination> destinations_;  // by target
   std::set<ConnectionId> write_first_, write_next_;
 };
 

@@ -33,17 +33,17 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
       loops_(3, clock),
       handshakes_(handshakes_loop(), tls_,
                   {[this](std::shared_ptr<OpenedLink> opened) { links_.accept(std::move(opened)); },
-                   callbacks_.links.takes_tunnels,
+                   std::bind_front(&PeerLoops::takes_tunnel, this),
                    [this](const TunnelRequest& request, std::unique_ptr<Transport> link) {
                      callbacks_.links.tunnel(request.service.known().value(),
                                              tunnels_->open(std::move(link), request));
                    }}),
       // A leader may send a full window at once, which has to fit with its headers.
-      links_(replica_loop(), handshakes_, 2 * sizes_for(*disk_).window,
+      links_(replica_loop(), handshakes_, identity_, 2 * sizes_for(*disk_).window,
              [this](const std::string& route, std::string_view message) {
                guarded([&] { callbacks_.links.receive(route, message); });
              }),
-      relay_(relay_loop(), tls_),
+      relay_(relay_loop(), tls_, identity_),
       env_{*disk_,
            clock,
            *log_worker_,
@@ -62,8 +62,8 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
            [this](const std::string& to, const std::string& message) {
              links_.send(to, Links::Lane::kUrgent, message);
            },
-           [this](const std::string& address, const std::string& route) {
-             links_.heard(address, route);
+           [this](const std::string& target, const std::string& route) {
+             links_.heard(target, route);
            },
            [this](const std::string& to, std::string_view head, std::string_view tail) {
              links_.send(to, Links::Lane::kBulk, head, tail);
@@ -106,6 +106,14 @@ void PeerLoops::tick() {
   guarded(callbacks_.tick);
 }
 
+bool PeerLoops::takes_tunnel(const TunnelRequest& request) const {
+  replication::Identity own = *identity_.get();
+  // The clients of a former member do not belong to the recovered cluster.
+  own.former_ids.clear();
+  return replication::admit(own, request.wanted) == replication::Admission::kAccepted &&
+         callbacks_.links.takes_tunnels(request.service.known().value());
+}
+
 void PeerLoops::guarded(const std::function<void()>& task) {
   try {
     if (!failed_) task();
@@ -119,14 +127,15 @@ void PeerLoops::fail(const std::string& what) {
 }
 
 // Thousands of sockets may have to be shut down, so this does not run on the consensus thread.
-void PeerLoops::drop_tunnels(const std::string& node, const std::string& address) {
-  handshakes_loop().post([this, node, host = links_.source_host_of(address)](Loop&) {
-    if (const std::size_t count = tunnels_->drop(node, host); count > 0) {
-      log_of(LogArea::kCluster)
-          .warn("node {} does not answer; connections closed that came through it: {}", node,
-                count);
-    }
-  });
+void PeerLoops::drop_tunnels(const replication::Target& follower) {
+  handshakes_loop().post(
+      [this, node = follower.node, host = links_.source_host_of(follower.text())](Loop&) {
+        if (const std::size_t count = tunnels_->drop(node, host); count > 0) {
+          log_of(LogArea::kCluster)
+              .warn("node {} does not answer; connections closed that came through it: {}", node,
+                    count);
+        }
+      });
 }
 
 void PeerLoops::post_to_relay(const std::function<void(Relay&)>& task) {

@@ -47,13 +47,14 @@ class PeerLoops {
 
   // Must be called before start(). Returns the address with its port. Throws std::runtime_error.
   std::string listen(const config::PeerAddress& where);
-  void set_node_name(const std::string& name) { relay_.set_node_name(name); }
+  // A process that listens must set this before start(), and whenever it changes.
+  OwnIdentity& identity() { return identity_; }
   void start(bool with_relay);
   // Joins all threads. Must be called before anything that callbacks or jobs refer to is destroyed.
   void stop();
 
   // Disconnects the clients that this follower relays. Only the replica's thread calls it.
-  void drop_tunnels(const std::string& node, const std::string& address);
+  void drop_tunnels(const replication::Target& follower);
 
   // Any thread.
   void post_to_relay(const std::function<void(Relay&)>& task);
@@ -73,6 +74,7 @@ class PeerLoops {
   void guarded(const std::function<void()>& task);
   void fail(const std::string& what);
   void tick();
+  bool takes_tunnel(const TunnelRequest& request) const;
 
   const Callbacks callbacks_;
   const MonotonicMs tick_ms_;
@@ -80,6 +82,7 @@ class PeerLoops {
   const std::unique_ptr<backup::SnapshotDisk> disk_;
   Loops loops_;
   const std::shared_ptr<TunnelEnds> tunnels_ = std::make_shared<TunnelEnds>();
+  OwnIdentity identity_;
   Handshakes handshakes_;
   Links links_;
   Relay relay_;

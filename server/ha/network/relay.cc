@@ -33,8 +33,8 @@ Transport::Result read_for_relay(OutputQueue& queue, Transport& from) {
 
 }  // namespace
 
-Relay::Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls)
-    : loop_(loop), dialer_(loop, tls) {
+Relay::Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls, const OwnIdentity& own)
+    : loop_(loop), dialer_(loop, tls, [this] { restart_dialing(); }), own_(own) {
   loop.at(Step::kAnswer, [this] { dial_waiting(); });
 }
 
@@ -46,13 +46,12 @@ void Relay::accept(Service service, std::unique_ptr<Transport> client) {
   set_deadline(id, pair, loop_.now() + kGreetingMs);
 }
 
-void Relay::set_leader(const std::string& address) {
+void Relay::set_leader(const std::string& target) {
   loop_.assert_home();
-  if (std::exchange(leader_, address) == address) return;
-  dial_at_ = 0;
+  if (std::exchange(leader_, target) == target) return;
+  restart_dialing();
   leader_changed_at_ = loop_.now();
   for (auto& [id, pair] : pairs_) {
-    if (pair.phase == Pair::Phase::kDialing) wait_for_turn(id, pair);
     if (pair.phase != Pair::Phase::kSplicing) continue;
     set_deadline(id, pair,
                  pair.dialed == leader_ ? kNoDeadline
@@ -110,9 +109,16 @@ void Relay::wait_for_turn(ConnectionId id, Pair& pair) {
   waiting_.insert(id);
 }
 
+void Relay::restart_dialing() {
+  dial_at_ = 0;
+  for (const ConnectionId id : std::exchange(dialing_, {})) wait_for_turn(id, pairs_.at(id));
+}
+
 void Relay::dial_waiting() {
   if (waiting_.empty() || loop_.now() < dial_at_) return;
-  const auto address = config::PeerAddress::parse(leader_);
+  const auto target = replication::Target::parse(leader_);
+  const auto address = config::PeerAddress::parse(target.address);
+  const auto own = own_.get();
   while (address && !waiting_.empty() && dialing_.size() < kDialingMax) {
     const ConnectionId id = *waiting_.begin();
     Pair& pair = pairs_.at(id);
@@ -130,7 +136,7 @@ void Relay::dial_waiting() {
     pair.dialed_at = loop_.now();
     const Peer& client = pair.client->peer();
     const TunnelRequest request{pair.service, client, client.tls ? *client.tls : TlsInfo(),
-                                node_name_};
+                                own->node, own->with_node(target.node)};
     pair.request.release();
     append_framed(replication::encode(request), pair.request.buffer());
   }

@@ -22,13 +22,12 @@ namespace leveret::server {
 // Home loop: the one given.
 class Relay {
  public:
-  Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls);
+  // `own` must outlive this object.
+  Relay(Loop& loop, const std::shared_ptr<const TlsContext>& tls, const OwnIdentity& own);
 
-  // Must be called before the loop runs. The leader learns this name with each tunnel.
-  void set_node_name(std::string name) { node_name_ = std::move(name); }
   void accept(Service service, std::unique_ptr<Transport> client);
-  // `address` is HOST:PORT, or empty if no leader serves.
-  void set_leader(const std::string& address);
+  // `target` is the text of a Target, or empty if no leader serves.
+  void set_leader(const std::string& target);
   // Calls then() as soon as no data waits for any client.
   void when_delivered(const std::function<void()>& then);
 
@@ -70,6 +69,7 @@ class Relay {
   CopyResult copy_bytes(Transport& from, OutputQueue& queue, Transport& to);
 
   void wait_for_turn(ConnectionId id, Pair& pair);
+  void restart_dialing();
   void dial_waiting();
   void await_tunnel(ConnectionId id, Pair& pair);
   void remove(ConnectionId id);
@@ -80,7 +80,7 @@ class Relay {
 
   Loop& loop_;
   Dialer dialer_;
-  std::string node_name_;
+  const OwnIdentity& own_;
   std::string leader_;
   std::uint64_t last_id_ = 0;
   std::map<ConnectionId, Pair> pairs_;

@@ -6,7 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/ha/replication/wire.h"
+#include "server/ha/replication/identity.h"
+#include "server/runtime/loop/latest.h"
 #include "server/runtime/net/service.h"
 #include "server/runtime/net/transport.h"
 
@@ -21,6 +22,9 @@
 namespace leveret::server {
 
 inline constexpr char kTunnelOpen = '+';
+
+// The identity of this process, for all threads that open or accept connections.
+using OwnIdentity = Latest<replication::Identity>;
 
 // A Service as it is sent between nodes. Releases without MQTT read it as one byte, and would give
 // a tunnel of any unknown service the administration API without a login. So the later services
@@ -44,13 +48,15 @@ struct TunnelRequest {
           self.client.own_port, self.client.is_loopback, self.tls.protocol, self.tls.cipher,
           self.tls.subject, self.tls.issuer, self.tls.validity, self.tls.login_name);
     visit.added(self.node);
+    visit.added(self.wanted);
   }
 
   TunnelService service = Service::kAmqp;
   Peer client;  // as the follower sees it
   // The client's TLS session, which ends at the follower. `protocol` is empty for a plain client.
   TlsInfo tls;
-  std::string node = {};  // the follower's name; version 0.1.0 sends none
+  std::string node = {};              // the follower's name; version 0.1.0 sends none
+  replication::Identity wanted = {};  // releases before 0.5.0 send none
 };
 
 // Appends the message's size in four bytes, and then the message.

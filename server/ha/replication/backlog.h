@@ -20,6 +20,7 @@ class Backlog {
   Backlog(std::uint64_t cluster_id, const Sizes& sizes, std::function<std::uint64_t()> random)
       : cluster_id_(cluster_id), sizes_(sizes), random_(std::move(random)) {}
 
+  std::uint64_t cluster_id() const { return cluster_id_; }
   // REQUIRES: no standby has sent a request yet.
   void set_cluster_id(std::uint64_t cluster_id) { cluster_id_ = cluster_id; }
   // Calls add() to append operations that have been carried out, unless no standby needs them.

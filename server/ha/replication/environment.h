@@ -72,15 +72,15 @@ struct Environment {
   // Runs a task on the replica's thread. Any thread may call it.
   std::function<void(std::function<void()>)> post;
   std::function<std::uint64_t()> random;
-  // Sends a message to an address, or back along the route of a received one. It may be lost.
+  // Sends a message to a Target, or back along the route of a received one. It may be lost.
   std::function<void(const std::string& to, const std::string& message)> send;
   // Reports a failure after which the replica cannot be used until the next start.
   std::function<void(const std::string& what)> fail;
   // Like send, for a small message that must not wait behind log entries or file blocks. It may
   // overtake them.
   std::function<void(const std::string& to, const std::string& message)> send_urgent = send;
-  // Tells the network that the member with this address has just sent a message on this route.
-  std::function<void(const std::string& address, const std::string& route)> heard =
+  // Tells the network that the member that is this Target has just sent a message on this route.
+  std::function<void(const std::string& target, const std::string& route)> heard =
       [](const std::string&, const std::string&) {};
   // Like send, for a message in two parts, which saves a copy. This function is optional.
   std::function<void(const std::string& to, std::string_view head, std::string_view tail)>
