@@ -38,6 +38,11 @@ Consensus::Consensus(const replication::Environment& env, replication::Replica& 
 
 void Consensus::tick() {
   ++ticks_;
+  if (state_.leader != 0) {
+    backoff_.note_leader();
+  } else if (unstored_hard_states_ > 0 || backoff_.skips_tick()) {
+    return;
+  }
   engine_->tick();
   take_ready();
 }
@@ -126,6 +131,7 @@ void Consensus::store_and_send(const Engine::Ready& ready) {
   const bool hard_state_changed =
       std::pair(state_.term, state_.vote) != std::pair(hard_state_.term, hard_state_.vote);
   if (hard_state_changed) {
+    if (hard_state_.term != state_.term) backoff_.note_new_term();
     hard_state_.term = state_.term;
     hard_state_.vote = state_.vote;
     replica_.log().add_job(
@@ -156,11 +162,14 @@ void Consensus::store_and_send(const Engine::Ready& ready) {
   if (!stores) return engine_->persisted(ready.number);
   if (!hard_state_changed && ready.entries.empty() && held.empty()) return;
   ++unstored_readies_;
-  replica_.log().flush([this, alive = std::weak_ptr(alive_), hard_state_changed,
+  replica_.log().flush([this, alive = std::weak_ptr(alive_), hard_state_changed, began = ticks_,
                         number = ready.number, held = std::move(held)] {
     if (alive.expired()) return;
     --unstored_readies_;
-    if (hard_state_changed) --unstored_hard_states_;
+    if (hard_state_changed) {
+      --unstored_hard_states_;
+      backoff_.note_stored(ticks_ - began, env_.random());
+    }
     for (const Outbound& message : held) send(message);
     engine_->persisted(number);
     take_ready();

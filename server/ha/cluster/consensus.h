@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "server/ha/cluster/election_backoff.h"
 #include "server/ha/cluster/engine.h"
 #include "server/ha/cluster/hard_state.h"
 #include "server/ha/replication/replica.h"
@@ -78,6 +79,7 @@ class Consensus {
   HardState& hard_state_;
   const Callbacks callbacks_;
   const std::uint64_t election_ticks_;
+  ElectionBackoff backoff_{election_ticks_};
   Members members_;
   std::uint64_t applied_;
   std::unique_ptr<Engine> engine_;

@@ -50,6 +50,22 @@ const Member* find_successor(const NodeContext& node, const std::string& name) {
   return best;
 }
 
+bool disk_hangs_beside(const NodeContext& node, const Member& successor) {
+  constexpr MonotonicMs kSlowLogMs = 2000;
+  constexpr MonotonicMs kSlowFilesMs = 10'000;
+  // One write of the log takes from one sync to this many.
+  constexpr MonotonicMs kSyncsMax = 8;
+  const std::uint64_t usual_ms = node.peers.last_of(successor.id)->status.log_write_ms;
+  const auto exceeds = [usual_ms](MonotonicMs busy_ms, MonotonicMs limit_ms) {
+    return busy_ms > limit_ms && std::cmp_greater(busy_ms / kSyncsMax, usual_ms);
+  };
+  const replication::EntryLog& log = node.replica.log();
+  // If the successor has not stored more than this node, its disk is no faster.
+  return (exceeds(log.busy_for(), kSlowLogMs) &&
+          node.consensus->matched(successor.id) > log.durable()) ||
+         exceeds(node.replica.busy_for(), kSlowFilesMs);
+}
+
 std::string add_member(NodeContext& node, const replication::Command& command) {
   Members members = node.consensus->members();
   if (members.find(command.name) != nullptr)

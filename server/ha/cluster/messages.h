@@ -89,6 +89,7 @@ struct StatusHeartbeat {
     visit.added(self.guards_space, self.is_full, self.recoveries, self.foreign);
     visit.added(self.readable_format, self.needed_format);
     visit.added(self.uptime_ms, self.is_draining);
+    visit.added(self.log_write_ms);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -141,6 +142,8 @@ struct StatusHeartbeat {
 
   std::uint64_t uptime_ms = 0;  // of the sender's process; 0: it is not known
   bool is_draining = false;     // the sender still serves, but is about to hand over
+
+  std::uint64_t log_write_ms = 0;  // see EntryLog::write_ms()
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

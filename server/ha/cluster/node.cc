@@ -310,8 +310,6 @@ void Node::begin_leadership() {
 }
 
 void Node::tick_as_leader() {
-  constexpr MonotonicMs kSlowLogMs = 2000;
-  constexpr MonotonicMs kSlowFilesMs = 10'000;
   if (leadership_) leadership_->advance(/*proposes_all=*/true);
   if (!consensus()->may_propose()) return;
   const replication::EntryLog& log = replica().log();
@@ -322,11 +320,7 @@ void Node::tick_as_leader() {
         {{}, replication::Entry::Type::kBatch, replication::make_payload("")});
   }
   const Member* successor = find_successor(context_, "");
-  // If the successor has not stored more than this node, its disk is no faster.
-  const bool disk_hangs =
-      successor != nullptr &&
-      ((log.busy_for() > kSlowLogMs && consensus()->matched(successor->id) > log.durable()) ||
-       replica().busy_for() > kSlowFilesMs);
+  const bool disk_hangs = successor != nullptr && disk_hangs_beside(context_, *successor);
   if (!leadership_) {
     // A replay is no reason to transfer. It began because this election has committed the last
     // entries of the log, and the successor has to apply those too.

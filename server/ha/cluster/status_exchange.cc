@@ -23,6 +23,7 @@ StatusHeartbeat StatusExchange::own_status() const {
   if (own.applied > own.base.index && own.applied <= replica.log().last().index)
     own.applied_fingerprint = replica.log().at(own.applied).fingerprint;
   own.free_bytes = replica.free_bytes();
+  own.log_write_ms = static_cast<std::uint64_t>(replica.log().write_ms());
   own.digests = digests_;
   own.sent_at = static_cast<std::uint64_t>(std::max<MonotonicMs>(node_.now(), 1));
   own.preferred = node_.preferred;

@@ -130,6 +130,7 @@ void EntryLog::start_jobs() {
       [this, written = last(), truncations = truncations_, waiting = std::exchange(waiting_, {})] {
         if (truncations == truncations_) note_durable(written);
         for (const auto& done : waiting) done();
+        longest_write_ms_ = std::max(busy_for(), longest_write_ms_ / 2);
         busy_since_.reset();
         if (!waiting_.empty()) start_jobs();
       });

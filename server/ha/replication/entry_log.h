@@ -44,6 +44,8 @@ class EntryLog {
   }
   // How long the current write and sync have been running.
   MonotonicMs busy_for() const { return busy_since_ ? env_.clock.now_ms() - *busy_since_ : 0; }
+  // The longest of the recent writes, including the current one.
+  MonotonicMs write_ms() const { return std::max(busy_for(), longest_write_ms_); }
 
   // How many log files begin after that entry.
   std::size_t files_after(std::uint64_t index) const;
@@ -103,6 +105,7 @@ class EntryLog {
   std::vector<std::function<void()>> jobs_;
   std::vector<std::function<void()>> waiting_;
   std::optional<MonotonicMs> busy_since_;
+  MonotonicMs longest_write_ms_ = 0;  // it is halved with each write
   // Counts truncations and resets. Entries that the worker was given before one of them may no
   // longer be in the log when their sync completes.
   std::uint64_t truncations_ = 0;
