@@ -92,7 +92,7 @@ bool Journal::prepare() {
 }
 
 bool Journal::set_aside(std::uint64_t bytes) {
-  // In a cluster, which has no reserve, the nodes keep free space for the log.
+  // In a cluster, the nodes keep free space for the log.
   if (options_.reserve_bytes == 0) return true;
   if (bytes <= std::min(std::max(room() / 2, next_room()), file_bytes() / 2)) return true;
   if (!has_next()) prepare();
@@ -169,6 +169,9 @@ DiskResult<std::unique_ptr<Journal::OpenFile>> Journal::create_in_need(std::uint
     created = create_next(kLastFileBytes, least_bytes);
   }
   if (!created && created.error().disk_full()) {
+    // The disk of a cluster node borrows by itself.
+    if (const auto space = disk_.space(); space && space->lendable > 0)
+      return create_next(space->lendable / 16, least_bytes);
     const std::uint64_t small = options_.reserve_bytes / 8;
     reserve_.lend(Reserve::For::kRecords, std::max(small, least_bytes), [&]() LV_REQUIRES(mutex_) {
       created = create_next(small, least_bytes);

@@ -29,7 +29,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
       configuration_(std::move(configuration), std::move(source), clock),
       settings_(configuration_.initial_settings()),
       loops_(clock, settings_.data_dir, settings_.cluster->secret, cluster::Node::kTickMs,
-             network_callbacks()),
+             network_callbacks(), /*is_node=*/true),
       forwarder_(loops_),
       node_(loops_.env(), *settings_.cluster, node_events()),
       sockets_(loops_.ports_loop(), settings_, configuration_.credentials(),
@@ -51,6 +51,9 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
   node_.set_disk_limit(Alarms::disk_limit_of(settings_.limits));
   node_.set_started_at(clock.now_ms() - process_age_ms());
   loops_.identity().set(node_.identity());
+  sockets_.set_space_lender([this](const auto& write) {
+    loops_.reserve().lend(queue::store::Reserve::For::kState, 0, write);
+  });
 }
 
 ClusterProcess::~ClusterProcess() {
@@ -79,7 +82,7 @@ cluster::Node::Events ClusterProcess::node_events() {
   events.follower_lost = [this](const cluster::Member& lost) {
     loops_.drop_tunnels({lost.name, lost.address});
   };
-  events.preferred_ready = std::bind_front(&ClusterProcess::hand_over_to_preferred, this);
+  events.handover_wanted = std::bind_front(&ClusterProcess::hand_over_without_loss, this);
   return events;
 }
 
@@ -92,7 +95,7 @@ void ClusterProcess::run() {
   sockets_.open({Service::kMetrics, Service::kLocal});
   close_inherited_listeners();
   sockets_.start();
-  loops_.start(/*with_relay=*/true);
+  loops_.start();
   const Signals::Receiver receiver(signals_, [this](int signal) {
     if (signal == SIGHUP) return reloader_.take_signal();
     // The loop may be about to restart the process, and would then never see this signal.
@@ -222,18 +225,33 @@ void ClusterProcess::update_leader() {
   spdlog::info("Server startup complete");
 }
 
-// The node asks again after a minute.
-void ClusterProcess::hand_over_to_preferred(const std::string& name) {
-  const auto checked = [this, name](Loop&, const std::string& loss) {
-    loops_.env().post([this, name, loss] {
-      preferred_waits_ = loss;
-      preferred_checked_at_ = clock_.now_ms();
-      auto& log = log_of(LogArea::kCluster);
-      if (!loss.empty())
-        return log.warn("cluster.prefer waits with the handover to node {}, because {}", name,
-                        loss);
-      log.info("handing over to node {}, which cluster.prefer names", name);
-      begin_handover(name);
+void ClusterProcess::report_waiting_handover(const cluster::WantedHandover& wanted,
+                                             const std::string& loss) {
+  auto& log = log_of(LogArea::kCluster);
+  if (wanted.cause == cluster::WantedHandover::Cause::kPreferred) {
+    preferred_waits_ = loss;
+    preferred_checked_at_ = clock_.now_ms();
+    log.warn("cluster.prefer waits with the handover to node {}, because {}", wanted.successor,
+             loss);
+  } else if (clock_.now_ms() >= log_disk_handover_at_) {
+    log_disk_handover_at_ = clock_.now_ms() + 60'000;
+    log.warn(
+        "this node keeps leading in spite of its disk alarm, because {}. Free disk space, wait for "
+        "the consumers, or run `leveretctl cluster handover --force`",
+        loss);
+  }
+}
+
+void ClusterProcess::hand_over_without_loss(const cluster::WantedHandover& wanted) {
+  const auto checked = [this, wanted](Loop&, const std::string& loss) {
+    loops_.env().post([this, wanted, loss] {
+      if (!loss.empty()) return report_waiting_handover(wanted, loss);
+      preferred_waits_.clear();
+      if (!begin_handover(wanted.successor)) return;
+      const bool is_preferred = wanted.cause == cluster::WantedHandover::Cause::kPreferred;
+      log_of(LogArea::kCluster)
+          .info("handing over to node {}, {}", wanted.successor,
+                is_preferred ? "which cluster.prefer names" : "because this node has a disk alarm");
     });
   };
   Broker* broker = broker_;

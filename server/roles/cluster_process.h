@@ -54,7 +54,8 @@ class ClusterProcess {
   // These run on the replica's thread.
   void tick();
   void update_leader();
-  void hand_over_to_preferred(const std::string& name);
+  void hand_over_without_loss(const cluster::WantedHandover& wanted);
+  void report_waiting_handover(const cluster::WantedHandover& wanted, const std::string& loss);
   void fetch_again(const std::string& file);  // any thread
   void on_deposed(const std::string& why);
   void on_failed(const std::string& what);
@@ -113,6 +114,7 @@ class ClusterProcess {
   bool has_logged_startup_ = false;
   std::string preferred_waits_;  // see replication::Status
   MonotonicMs preferred_checked_at_ = 0;
+  MonotonicMs log_disk_handover_at_ = 0;
 };
 
 }  // namespace leveret::server

@@ -66,7 +66,7 @@ class StandbyProcess {
   int run(Signals& signals) {
     sockets_.open({Service::kMetrics, Service::kLocal});
     sockets_.start();
-    loops_.start(/*with_relay=*/false);
+    loops_.start();
     const Signals::Receiver receiver(
         signals, [this](int signal) { signal == SIGHUP ? reloader_.take_signal() : stop(); });
     notify_systemd("READY=1");

@@ -37,7 +37,7 @@ StandbySource::StandbySource(const config::Settings& settings, const Clock& cloc
   log_of(LogArea::kCluster)
       .info("listening for warm standbys on {}", loops_.listen(*settings.replication->listen));
   loops_.identity().set({node_name(settings) + ":" + settings.data_dir, "", backlog_.cluster_id()});
-  loops_.start(/*with_relay=*/false);
+  loops_.start();
 }
 
 StandbySource::~StandbySource() {

@@ -101,6 +101,7 @@ class Disk {
     std::uint64_t total = 0;              // of the file system
     std::uint64_t file_max = UINT64_MAX;  // bytes that this process may give one file
     std::uint64_t copies = 1;             // A write needs this many times its size for a while.
+    std::uint64_t lendable = 0;           // beyond `free`: what a cluster node's reserve can give
   };
   virtual DiskResult<Space> space() = 0;
   // What is written over something goes to another place, and needs space for that: btrfs, ZFS,

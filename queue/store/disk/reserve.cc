@@ -67,7 +67,9 @@ DiskFailure Reserve::grow() {
 bool Reserve::fill() {
   if (whole()) return true;
   const Lock lock(mutex_);
-  return refill();
+  const bool is_whole = refill();
+  held_bytes_ = size_;
+  return is_whole;
 }
 
 bool Reserve::refill() {
@@ -101,6 +103,7 @@ void Reserve::lend(For purpose, std::uint64_t bytes, const std::function<bool()>
     if (!shrink_to(size) || write()) break;
   }
   refill();
+  held_bytes_ = size_;
 }
 
 }  // namespace leveret::queue::store

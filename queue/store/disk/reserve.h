@@ -21,6 +21,9 @@ class Reserve {
   Reserve(Disk& disk, std::uint64_t bytes) : disk_(disk), bytes_(bytes), whole_(bytes == 0) {}
 
   bool whole() const { return whole_.load(std::memory_order_acquire); }
+  std::uint64_t bytes() const { return bytes_; }
+  // The size of the file after the last fill() or lend(). Does not block.
+  std::uint64_t held_bytes() const { return held_bytes_; }
   // Takes as much of the missing space as the disk has. Returns whole().
   bool fill();
 
@@ -48,6 +51,7 @@ class Reserve {
   Disk& disk_;
   const std::uint64_t bytes_;
   std::atomic<bool> whole_;
+  std::atomic<std::uint64_t> held_bytes_{0};
   Mutex mutex_;
   // Stays open: descriptors may run out, too.
   std::unique_ptr<File> file_ LV_GUARDED_BY(mutex_);

@@ -124,7 +124,7 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
         {reserve_bytes, std::max(space->total / kFilePart, kFileBytesMin), space->file_max});
   }
   options.journal_bytes = kFiles * options.journal_file_bytes;
-  // A cluster keeps room for its log, and so learns of a full disk while it can still write.
+  // A cluster node has a reserve of its own, also while it follows.
   options.reserve_bytes = in_cluster ? 0 : std::bit_floor(reserve_bytes);
   options.random = queue::store::draw_random;
   options.on_failed = [this](const std::string& what) { commit_point_->fail(what); };

@@ -140,7 +140,11 @@ DiskResult<Disk::Space> ClusterDisk::space() {
 DiskFailure ClusterDisk::check_space(const std::string& name, std::uint64_t bytes) {
   const bool can_wait = name.starts_with("segment-") || name.starts_with("stream-");
   const auto available = can_wait ? space() : space_without(2 * sizes_.checkpoint, UINT64_MAX);
-  if (!available || available->free >= available->copies * bytes) return std::nullopt;
+  if (!available) return std::nullopt;
+  // Nothing is freed without a saved state, so the other files leave most of the reserve to it.
+  std::uint64_t loan = can_wait ? 0 : available->lendable;
+  if (!name.starts_with("state-")) loan = (loan - std::min(loan, sizes_.reserve_file() / 4)) / 2;
+  if (available->free + loan >= available->copies * bytes) return std::nullopt;
   return queue::store::disk_error("write", name, ENOSPC);
 }
 

@@ -37,6 +37,20 @@ std::uint64_t free_bytes_of_majority(const NodeContext& node) {
   return std::min(most, all[needed - 1]);
 }
 
+bool is_short_of_space_alone(const NodeContext& node) {
+  if (!has_disk_alarm(node)) return false;
+  // The logs of equal nodes differ in size by less than the reserve.
+  const std::uint64_t enough = 2 * node.env.sizes.broker_reserve() + node.disk_limit;
+  const Members& members = node.consensus->members();
+  std::size_t with_space = 0;
+  for (const Member& member : members.all) {
+    const Peer* peer = member.votes ? node.peers.find(member.id) : nullptr;
+    if (peer != nullptr && peer->status.is_eligible && peer->status.free_bytes >= enough)
+      ++with_space;
+  }
+  return with_space >= majority_of(members.voters());
+}
+
 void warn_about_full_followers(NodeContext& node) {
   for (const Member& member : node.consensus->members().all) {
     const Peer* peer = node.peers.find(member.id);

@@ -17,6 +17,9 @@ bool has_disk_alarm(const NodeContext& node);
 
 // The free space that enough followers have to form a majority with this leader.
 std::uint64_t free_bytes_of_majority(const NodeContext& node);
+// True if this leader has a disk alarm, while a majority has clearly more space. A handover
+// disconnects all clients, which is not worth it if the backlog is about to fill the other disks.
+bool is_short_of_space_alone(const NodeContext& node);
 // Logs the followers that have a disk alarm.
 void warn_about_full_followers(NodeContext& node);
 // False if the cluster would stall without this node. It must then use its last bytes, because

@@ -108,6 +108,7 @@ void Leadership::tick() {
   share_free_space();
   report_lost_followers();
   watch_preferred_node();
+  watch_own_space();
   if (!node_.consensus->state().changes_members && unproposed_.empty()) update_members(node_);
 }
 
@@ -165,7 +166,18 @@ void Leadership::watch_preferred_node() {
   }
   if (!is_serving_ || node_.now() - *preferred_since_ < kHealthyMs) return;
   preferred_since_.reset();
-  callbacks_.preferred_ready(preferred);
+  callbacks_.handover_wanted({WantedHandover::Cause::kPreferred, preferred});
+}
+
+void Leadership::watch_own_space() {
+  // A checkpoint or another program may give the space back in a moment.
+  constexpr MonotonicMs kLastingMs = 3000;
+  const Member* successor =
+      is_serving_ && is_short_of_space_alone(node_) ? find_successor_with_space(node_) : nullptr;
+  if (successor != nullptr && node_.now() - short_of_space_since_ < kLastingMs) return;
+  short_of_space_since_ = node_.now();
+  if (successor != nullptr)
+    callbacks_.handover_wanted({WantedHandover::Cause::kDiskAlarm, successor->name});
 }
 
 std::string Leadership::command(const replication::Command& command) {

@@ -13,6 +13,14 @@
 
 namespace leveret::cluster {
 
+// A handover that the leader itself wants.
+struct WantedHandover {
+  enum class Cause : std::uint8_t { kPreferred, kDiskAlarm };
+
+  Cause cause = Cause::kPreferred;
+  std::string successor;
+};
+
 // The one term in which this process runs a broker. It proposes the broker's writes as log entries,
 // reports their progress to the broker's disk, and ends with a handover or with the term.
 class Leadership {
@@ -27,7 +35,7 @@ class Leadership {
     // For the remaining callbacks see Node::Events.
     std::function<void(const std::string& why)> ended;
     std::function<void(const Member&)> follower_lost;
-    std::function<void(const std::string& name)> preferred_ready;
+    std::function<void(const WantedHandover&)> handover_wanted;
     std::function<void()> pass_time;
   };
 
@@ -70,6 +78,7 @@ class Leadership {
   void share_free_space();
   void report_lost_followers();
   void watch_preferred_node();
+  void watch_own_space();
 
   NodeContext& node_;
   const Callbacks callbacks_;
@@ -87,6 +96,7 @@ class Leadership {
   // Since when the node that cluster.prefer names has been up to date, and in which incarnation.
   std::optional<MonotonicMs> preferred_since_;
   std::uint64_t preferred_incarnation_ = 0;
+  MonotonicMs short_of_space_since_ = node_.now();
 };
 
 }  // namespace leveret::cluster

@@ -50,6 +50,12 @@ const Member* find_successor(const NodeContext& node, const std::string& name) {
   return best;
 }
 
+const Member* find_successor_with_space(const NodeContext& node) {
+  const Member* successor = has_disk_alarm(node) ? find_successor(node, "") : nullptr;
+  if (successor == nullptr) return nullptr;
+  return has_disk_alarm(node, node.peers.last_of(successor->id)->status) ? nullptr : successor;
+}
+
 bool disk_hangs_beside(const NodeContext& node, const Member& successor) {
   constexpr MonotonicMs kSlowLogMs = 2000;
   constexpr MonotonicMs kSlowFilesMs = 10'000;

@@ -16,6 +16,8 @@ bool is_up_to_date(const NodeContext& node, const Member& member);
 // Returns the up-to-date voter with the longest log, or null if there is none. A `name` that is not
 // empty restricts the choice to that node. Nodes without a disk alarm come first.
 const Member* find_successor(const NodeContext& node, const std::string& name);
+// The same if this node has a disk alarm and the successor has none. Otherwise null.
+const Member* find_successor_with_space(const NodeContext& node);
 // True if this node has waited for its disk much longer than the successor would.
 bool disk_hangs_beside(const NodeContext& node, const Member& successor);
 

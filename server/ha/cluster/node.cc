@@ -232,10 +232,7 @@ void Node::guard_space() {
 }
 
 bool Node::yields_for_space() const {
-  if (!has_disk_alarm(context_)) return false;
-  const Member* successor = find_successor(context_, "");
-  return successor != nullptr &&
-         !has_disk_alarm(context_, context_.peers.last_of(successor->id)->status);
+  return find_successor_with_space(context_) != nullptr;
 }
 
 void Node::on_damage(const std::string& file) {
@@ -303,7 +300,7 @@ void Node::begin_leadership() {
                                     .damaged = std::bind_front(&FileRepair::note_damage, &repair_),
                                     .ended = events_.deposed,
                                     .follower_lost = events_.follower_lost,
-                                    .preferred_ready = events_.preferred_ready,
+                                    .handover_wanted = events_.handover_wanted,
                                     .pass_time = events_.pass_time});
   exchange_.send_with_next_tick();
   events_.elected(leadership_->disk());

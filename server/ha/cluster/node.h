@@ -40,8 +40,9 @@ class Node {
     // The leader does not hear that follower, which has closed the clients that it relayed. The
     // event is repeated while the silence lasts.
     std::function<void(const Member&)> follower_lost = [](const Member&) {};
-    // The node that cluster.prefer names is ready. The process must stop its broker and hand over.
-    std::function<void(const std::string& name)> preferred_ready = [](const std::string&) {};
+    // The process must stop its broker and hand over, unless that would drop messages. The event
+    // is repeated while its cause lasts.
+    std::function<void(const WantedHandover&)> handover_wanted = [](const WantedHandover&) {};
   };
 
   // Blocks. `env` must outlive the node.

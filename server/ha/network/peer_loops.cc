@@ -21,15 +21,22 @@ replication::Sizes sizes_for(queue::store::Disk& disk) {
   return sizes;
 }
 
+std::unique_ptr<replication::ReservedDisk> with_reserve(queue::store::Disk& disk) {
+  auto reserved = std::make_unique<replication::ReservedDisk>(disk, sizes_for(disk).reserve_file());
+  reserved->reserve().fill();
+  return reserved;
+}
+
 }  // namespace
 
 PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std::string& secret,
-                     MonotonicMs tick_ms, Callbacks callbacks)
+                     MonotonicMs tick_ms, Callbacks callbacks, bool is_node)
     : callbacks_(std::move(callbacks)),
       tick_ms_(tick_ms),
       tls_(std::make_shared<TlsContext>(SharedSecret{secret})),
       disk_(std::make_unique<backup::SnapshotDisk>(
           replication::must(queue::store::open_posix_disk(data_dir)))),
+      reserved_disk_(is_node ? with_reserve(*disk_) : nullptr),
       loops_(3, clock),
       handshakes_(handshakes_loop(), tls_,
                   {[this](std::shared_ptr<OpenedLink> opened) { links_.accept(std::move(opened)); },
@@ -44,7 +51,7 @@ PeerLoops::PeerLoops(const Clock& clock, const std::string& data_dir, const std:
                guarded([&] { callbacks_.links.receive(route, message); });
              }),
       relay_(relay_loop(), tls_, identity_),
-      env_{*disk_,
+      env_{is_node ? static_cast<queue::store::Disk&>(*reserved_disk_) : *disk_,
            clock,
            *log_worker_,
            *apply_worker_,
@@ -82,12 +89,22 @@ std::string PeerLoops::listen(const config::PeerAddress& where) {
   return listeners_.front()->address();
 }
 
-void PeerLoops::start(bool with_relay) {
+void PeerLoops::start() {
   if (callbacks_.tick) replica_loop().post([this](Loop&) { tick(); });
   replica_loop().start("peers");
   ports_loop().start("ports");
   handshakes_loop().start("handshakes");
-  if (with_relay) relay_loop().start("relay");
+  if (!reserved_disk_) return;
+  relay_loop().start("relay");
+  env_.post([this] { refill_reserve_later(); });
+}
+
+void PeerLoops::refill_reserve_later() {
+  constexpr MonotonicMs kEveryMs = 1000;
+  replica_loop().call_at(replica_loop().now() + kEveryMs, [this](Loop&) {
+    env_.run(
+        env_.sync_worker, [this] { reserve().fill(); }, [this] { refill_reserve_later(); });
+  });
 }
 
 void PeerLoops::stop() {

@@ -11,6 +11,7 @@
 #include "server/ha/network/relay.h"
 #include "server/ha/network/tunnel_ends.h"
 #include "server/ha/replication/environment.h"
+#include "server/ha/replication/reserved_disk.h"
 
 namespace leveret::server {
 
@@ -36,20 +37,23 @@ class PeerLoops {
     std::function<void(const std::string& what)> failed;
   };
 
-  // Throws std::runtime_error.
+  // `is_node`: the process is a node of a cluster, which has a relay and a reserve file. Throws
+  // std::runtime_error.
   PeerLoops(const Clock& clock, const std::string& data_dir, const std::string& secret,
-            MonotonicMs tick_ms, Callbacks callbacks);
+            MonotonicMs tick_ms, Callbacks callbacks, bool is_node = false);
   ~PeerLoops();
 
   const replication::Environment& env() const { return env_; }
   const std::shared_ptr<const TlsContext>& tls() const { return tls_; }
+  // REQUIRES: the process is a node of a cluster.
+  queue::store::Reserve& reserve() { return reserved_disk_->reserve(); }
   Loop& ports_loop() const { return loops_.control(); }
 
   // Must be called before start(). Returns the address with its port. Throws std::runtime_error.
   std::string listen(const config::PeerAddress& where);
   // A process that listens must set this before start(), and whenever it changes.
   OwnIdentity& identity() { return identity_; }
-  void start(bool with_relay);
+  void start();
   // Joins all threads. Must be called before anything that callbacks or jobs refer to is destroyed.
   void stop();
 
@@ -74,12 +78,14 @@ class PeerLoops {
   void guarded(const std::function<void()>& task);
   void fail(const std::string& what);
   void tick();
+  void refill_reserve_later();
   bool takes_tunnel(const TunnelRequest& request) const;
 
   const Callbacks callbacks_;
   const MonotonicMs tick_ms_;
   const std::shared_ptr<const TlsContext> tls_;
   const std::unique_ptr<backup::SnapshotDisk> disk_;
+  const std::unique_ptr<replication::ReservedDisk> reserved_disk_;  // null without a cluster
   Loops loops_;
   const std::shared_ptr<TunnelEnds> tunnels_ = std::make_shared<TunnelEnds>();
   OwnIdentity identity_;

@@ -29,6 +29,8 @@ struct Sizes {
   std::uint64_t broker_reserve() const { return 4 * checkpoint; }
   std::uint64_t fetch_reserve() const { return 4 * log_file; }
   std::uint64_t follower_reserve() const { return 2 * log_file; }
+  // The space that a node holds for a disk that another program fills; see ReservedDisk.
+  std::uint64_t reserve_file() const { return std::min<std::uint64_t>(checkpoint, 32U << 20); }
 
   // The largest entry, and the limit for all entries in one Raft message.
   std::uint64_t entry = 1U << 20;
