@@ -106,10 +106,14 @@ HttpResponse AdminServer::answer_metrics(const HttpRequest& request) const {
     const replication::Status status = callbacks_.status();
     const bool passes = status.serving && status.stalled.empty() &&
                         (path[1] == "serving" || status.role == "leader");
+    const bool asks_readiness = request.query.contains("or_founding");
+    // A rollout must not stop the next node meanwhile. Clients can still use this one.
+    if (asks_readiness && !status.unready.empty())
+      return HttpResponse(503, status.role + "\nnot ready: " + status.unready + "\n", "text/plain");
     // Kubernetes restarts the single broker that a cluster grows from only when the new nodes are
     // ready.
     const bool is_founding =
-        request.query.contains("or_founding") &&
+        asks_readiness &&
         std::ranges::all_of(status.peers, [](const auto& it) { return it.role == "joining"; });
     return HttpResponse(passes || is_founding ? 200 : 503, status.role + "\n", "text/plain");
   }

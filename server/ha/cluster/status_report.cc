@@ -79,6 +79,21 @@ replication::PeerStatus describe_member(const NodeContext& node, const Member& m
   return row;
 }
 
+// The age of the missing entries does not count, because a slow disk would make it flap.
+const char* why_unready(const NodeContext& node, const replication::PeerStatus& row,
+                        const StatusHeartbeat& own, const StatusHeartbeat& leader) {
+  if (row.is_too_old) return "its release cannot read the data";
+  // If the leader has an alarm too, another node would be no better.
+  if (own.is_full || (row.has_disk_alarm && !has_disk_alarm(node, leader)))
+    return "it is short of disk space";
+  if (row.fetches_files) return "it is fetching the data files";
+  if (!row.damage.empty()) return "its files are damaged";
+  if (own.is_leaving) return "it is stopping";
+  const bool has_caught_up = row.votes && own.is_eligible && own.applied >= leader.base.index &&
+                             row.bytes_behind <= node.env.sizes.window;
+  return has_caught_up ? "" : "it is catching up";
+}
+
 std::vector<replication::Outsider> find_outsiders(const NodeContext& node,
                                                   const StatusHeartbeat& own) {
   std::vector<replication::Outsider> outsiders;
@@ -113,7 +128,10 @@ replication::Status make_status_report(const NodeContext& node, const StatusHear
   for (const Member& member : members.all) {
     const auto& row = report.peers.emplace_back(describe_member(node, member, own));
     if (row.role == "leader") report.leader = member.name;
-    if (member.id == own.self.id) report.role = row.role;
+    if (member.id != own.self.id) continue;
+    report.role = row.role;
+    if (const Peer* leader = node.leader_peer())
+      report.unready = why_unready(node, row, own, leader->status);
   }
   if (node.consensus) {
     report.outsiders = find_outsiders(node, own);

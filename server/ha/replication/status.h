@@ -74,6 +74,8 @@ struct Status {
   std::string stalled;
   bool hangs = false;
   std::vector<Outsider> outsiders = {};
+  // On a follower that hears its leader: why the cluster cannot rely on it, or empty.
+  std::string unready = {};
 };
 
 }  // namespace leveret::replication
