@@ -189,7 +189,8 @@ struct Settings {
   std::vector<IpNetwork> trusted_proxies = {};  // may send a PROXY header; empty: all
   DiscardedSettings discarded = {};
   Amqp10Settings amqp10 = {};
-  std::int64_t drain_ms = 5000;  // how long a planned stop waits for acks
+  std::int64_t drain_ms = 5000;                 // how long a planned stop waits for acks
+  std::uint32_t max_store_format = UINT32_MAX;  // the store's format is not raised beyond this
 };
 
 }  // namespace leveret::config

@@ -148,6 +148,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
       .failed = [this] { on_store_failed(); }};
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
                                           memory.journal, events, replication_.store);
+  store_->store().set_max_format(settings.max_store_format);
   control_loop().add_part<RetainedStore>(settings.data_dir, *replication_.database, clock);
   auto& losses = control_loop().add_part<LossRegister>(clock);
   const auto gather_usage = std::make_shared<GatherUsage>();
@@ -511,6 +512,7 @@ void Broker::apply(const FilePlan& plan) {
   const std::string data_dir = configuration_.settings.data_dir;
   configuration_ = plan.configuration;
   configuration_.settings.data_dir = data_dir;
+  store_->store().set_max_format(configuration_.settings.max_store_format);
   if (!configuration_.settings.auth.oauth2) credentials_.issuer.reset();
   if (!configuration_.settings.auth.http) credentials_.service.reset();
   publish_settings();

@@ -308,11 +308,21 @@ std::vector<std::string> read_loopback_users(const YamlValue& value) {
   return same_spelling(value.node().text, "none") ? std::vector<std::string>() : value.names();
 }
 
+constexpr std::string_view kStoreFormatWords[] = {"current"};
+
+// A format is never lowered, so the lowest limit keeps the current one.
+std::uint32_t read_max_store_format(const YamlValue& value) {
+  if (same_spelling(value.node().text, kStoreFormatWords[0])) return 1;
+  return static_cast<std::uint32_t>(value.integer(1, 1000));
+}
+
 constexpr YamlKey kTopKeys[] = {
     {"listeners", kPerNode | kText | kList, &kListener},
     key<&Settings::data_dir, read_data_dir>("data_dir", kPerNode | kText),
     key<&Settings::durability, read_durability>("durability", kPerNode, &kDurability,
                                                 kDurabilityModes),
+    key<&Settings::max_store_format, read_max_store_format>("max_store_format", kNumber, nullptr,
+                                                            kStoreFormatWords),
     shown<&Settings::loops, read_count>("loops", kPerNode | kNumber, 0, 1024),
     key<&Settings::log, read_section<LogSettings>>("logging", kPerNode, &kLogging),
     key<&Settings::limits, read_limits>("limits", 0, &kLimits),

@@ -318,14 +318,19 @@ void Journal::raise_format(std::uint32_t format) {
   if (format <= format_) return;
   format_ = format;
   is_format_pending_ = true;
-  disk_.note_format(format);
   if (options_.on_format_raised) options_.on_format_raised(format);
   write_notes();
 }
 
+bool Journal::may_use_format(std::uint32_t format, bool is_urgent) const {
+  if (format_ >= format) return true;
+  return format <= max_format_ &&
+         format <= (is_urgent ? disk_.urgent_format_limit() : disk_.format_limit());
+}
+
 bool Journal::allow_format(std::uint32_t format, bool is_urgent) {
   if (format_ >= format) return true;
-  if ((is_urgent ? disk_.urgent_format_limit() : disk_.format_limit()) < format) return false;
+  if (!may_use_format(format, is_urgent)) return false;
   raise_format(format);
   return true;
 }

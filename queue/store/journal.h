@@ -81,6 +81,9 @@ class Journal {
   // Raises the format if all machines that have these files can read it. Returns whether its
   // records may be written. `is_urgent`: see Disk::urgent_format_limit().
   bool allow_format(std::uint32_t format, bool is_urgent = false);
+  // What allow_format() would return.
+  bool may_use_format(std::uint32_t format, bool is_urgent) const;
+  void set_max_format(std::uint32_t format) { max_format_ = format; }
   std::uint32_t format() const { return format_.load(std::memory_order_acquire); }
 
   // Creates the file that comes after the current one, so that append() need not, and fills the
@@ -227,6 +230,7 @@ class Journal {
   Mutex prepare_mutex_;
   Mutex sync_mutex_;  // of the one that syncs
   std::atomic<std::uint32_t> format_{options_.format};
+  std::atomic<std::uint32_t> max_format_{UINT32_MAX};
   std::atomic<bool> has_next_{false};
   std::atomic<std::uint64_t> room_{0};
   std::atomic<std::uint64_t> next_room_{0};

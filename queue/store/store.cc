@@ -68,7 +68,7 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
       std::make_unique<StoreClock>(clock, *journal_, recovered_.clock, options_.on_clock_step);
   for (auto& [id, queue] : recovered_.queues)
     use_monotonic_times(&queue, store_clock_->shift(), clock.now_ms());
-  disk_.note_format(recovered_.journal_format);
+  disk_.note_format(reported_format_);
   for (const Journal::FileInfo& file : recovered_.journal_files) journal_->adopt(file);
   saved_file_ = recovered_.next_journal_file;
   note_journal_length();
@@ -91,7 +91,15 @@ void Store::report_format(std::uint32_t format) {
   std::uint32_t before = reported_format_;
   while (before < format && !reported_format_.compare_exchange_weak(before, format)) {
   }
-  if (before < format && options_.on_format_raised) options_.on_format_raised(format);
+  if (before >= format) return;
+  disk_.note_format(format);
+  if (options_.on_format_raised) options_.on_format_raised(format);
+}
+
+void Store::set_max_format(std::uint32_t most) {
+  most = std::max(most, format());
+  journal_->set_max_format(most);
+  segments_.set_max_format(most);
 }
 
 bool Store::allow_trailers() {
@@ -418,7 +426,7 @@ void Store::write_state() {
   // A loop that wanted to sync meanwhile waits for this one to end.
   give_turns();
   saved.synced = journal_->synced();
-  if (std::max(saved.format, disk_.urgent_format_limit()) >= kSharedBodyFormat)
+  if (journal_->may_use_format(kSharedBodyFormat, /*is_urgent=*/true))
     saved.clock = store_clock_->now();
   // Segments may go once no state on the disk speaks of their pages.
   const auto save = [&] { return store::save_state(disk_, saved, queue_states, options_.random); };

@@ -60,6 +60,11 @@ class Store {
   Store(Disk& disk, const Clock& clock, Worker& worker, Options options);
   ~Store();
 
+  // The format that a release must read to open this store. Any thread.
+  std::uint32_t format() const { return reported_format_; }
+  // Keeps the format from being raised beyond this one. Any thread.
+  void set_max_format(std::uint32_t most);
+
   Journal& journal() { return *journal_; }
   StoreClock& clock() { return *store_clock_; }
   DiskBudget& budget() { return *budget_; }

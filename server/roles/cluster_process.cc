@@ -49,6 +49,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
               .drain_follower = std::bind_front(&ClusterProcess::drain_follower, this)}) {
   node_.set_digests(configuration_.summary().digests);
   node_.set_disk_limit(Alarms::disk_limit_of(settings_.limits));
+  node_.set_max_store_format(settings_.max_store_format);
   node_.set_started_at(clock.now_ms() - process_age_ms());
   loops_.identity().set(node_.identity());
   sockets_.set_space_lender([this](const auto& write) {
@@ -309,7 +310,9 @@ void ClusterProcess::accept(Service service, std::unique_ptr<Transport> transpor
 void ClusterProcess::accept_configuration(const config::Configuration& fresh) {
   configuration_.accept(fresh);
   const std::uint64_t disk_limit = Alarms::disk_limit_of(fresh.settings.limits);
-  loops_.env().post([this, disk_limit, summary = configuration_.summary()] {
+  loops_.env().post([this, disk_limit, max_format = fresh.settings.max_store_format,
+                     summary = configuration_.summary()] {
+    node_.set_max_store_format(max_format);
     node_.set_disk_limit(disk_limit);
     node_.set_digests(summary.digests);
     node_.set_preferred(summary.preferred);

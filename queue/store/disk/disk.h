@@ -115,7 +115,7 @@ class Disk {
   virtual std::uint32_t format_limit() { return UINT32_MAX; }
   // As format_limit(), for a format without which clients are refused.
   virtual std::uint32_t urgent_format_limit() { return format_limit(); }
-  // The files need this format permanently. Does not block.
+  // The files need this format. Does not block.
   virtual void note_format(std::uint32_t /*format*/) {}
 };
 

@@ -136,14 +136,17 @@ class Segments {
 
   std::uint64_t bytes_written() const { return bytes_written_; }
   std::uint64_t references_written() const { return references_written_; }
-  // Any thread may call the next three functions, which take no lock.
+  // Any thread may call the next four functions, which take no lock.
   std::uint64_t bytes_on_disk() const { return bytes_on_disk_; }
   // The format version that the present files may need, and the newest one that may be written.
   std::uint32_t format() const {
     if (had_format_4_) return kSharedBodyFormat;
     return compact_files_ > 0 ? kCompactFormat : kFirstFormat;
   }
-  std::uint32_t format_limit() const { return std::max(format(), disk_.format_limit()); }
+  std::uint32_t format_limit() const {
+    return std::max(format(), std::min(disk_.format_limit(), max_format_.load()));
+  }
+  void set_max_format(std::uint32_t format) { max_format_ = format; }
 
  private:
   struct Segment {
@@ -183,7 +186,8 @@ class Segments {
   std::uint64_t references_written_ = 0;
   std::atomic<std::uint64_t> bytes_on_disk_{0};
   std::atomic<std::uint32_t> compact_files_{0};  // those of kCompactFormat
-  std::atomic<bool> had_format_4_{false};        // for shared bodies, or a page in the journal
+  std::atomic<std::uint32_t> max_format_{UINT32_MAX};
+  std::atomic<bool> had_format_4_{false};  // for shared bodies, or a page in the journal
 };
 
 }  // namespace leveret::queue::store

@@ -1,5 +1,6 @@
 #include "queue/store/records/record.h"
 
+#include <array>
 #include <string>
 
 #include "queue/store/records/crc32c.h"
@@ -66,6 +67,12 @@ bool decode_record_header(const char* bytes, const FileName& file, std::uint64_t
 
 std::uint32_t payload_crc(std::string_view bytes, std::uint32_t crc) {
   return crc32c(crc, bytes.data(), bytes.size());
+}
+
+const char* first_release_reading(std::uint32_t format) {
+  constexpr std::array kReleases{"0.1.0", "0.3.0", "0.3.0", "0.4.0", "0.5.0", "0.5.0"};
+  static_assert(kReleases.size() == kFormatVersion);
+  return kReleases.at(format - kFirstFormat);
 }
 
 std::string encode_file_header(FileKind kind, std::uint32_t version) {

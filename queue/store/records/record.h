@@ -75,6 +75,8 @@ inline constexpr std::uint32_t kMaskRuleFormat = 5;
 inline constexpr std::uint32_t kDeadPageFormat = 6;
 // The newest that this release reads.
 inline constexpr std::uint32_t kFormatVersion = kDeadPageFormat;
+// The first release that reads the format. REQUIRES: this release knows it.
+const char* first_release_reading(std::uint32_t format);
 std::string encode_file_header(FileKind kind, std::uint32_t version = kFirstFormat);
 enum class FileHeaderCheck : std::uint8_t { kGood, kNotOurs, kNewer };
 FileHeaderCheck check_file_header(std::string_view payload, FileKind kind, std::uint32_t* version);

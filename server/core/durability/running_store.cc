@@ -1,7 +1,6 @@
 #include "server/core/durability/running_store.h"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <chrono>
 #include <map>
@@ -88,13 +87,10 @@ std::vector<std::string> find_deleted_stream_heads(const std::vector<std::string
 }
 
 void log_raised_format(std::uint32_t format) {
-  // The first release that reads each format, from kFirstFormat on.
-  constexpr std::array kReleases{"0.1.0", "0.3.0", "0.3.0", "0.4.0", "0.5.0", "0.5.0"};
-  static_assert(kReleases.size() == queue::store::kFormatVersion);
   log_of(LogArea::kStore)
       .info(
           "the store format is raised to {}; releases earlier than {} can no longer open this data",
-          format, kReleases.at(format - queue::store::kFirstFormat));
+          format, queue::store::first_release_reading(format));
 }
 
 }  // namespace
@@ -209,6 +205,9 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   log_of(LogArea::kStore)
       .info("store in {}: {} messages in the journal ({} MiB read), {} in pages; took {} ms",
             directory, found.messages, found.journal_bytes >> 20, paged, clock_.now_ms() - begin);
+  log_of(LogArea::kStore)
+      .info("the store format is {}; release {} and later ones read it", store_->format(),
+            queue::store::first_release_reading(store_->format()));
 }
 
 RunningStore::~RunningStore() {

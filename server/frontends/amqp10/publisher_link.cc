@@ -111,8 +111,8 @@ bool PublisherLink::takes_more() {
   if (connection().loop().now() - attached_at_ >= kFormatWaitMs) {
     fail(Error{condition::kPreconditionFailed,
                "cannot store AMQP 1.0 messages until every cluster node and warm standby has "
-               "connected with a release that reads them; see `leveretctl cluster status` and the "
-               "log of each node"});
+               "connected with a release that reads them, and max_store_format allows them; see "
+               "`leveretctl cluster status` and the log of each node"});
   }
   return false;
 }

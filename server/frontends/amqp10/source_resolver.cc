@@ -118,9 +118,9 @@ class SourceResolver final : public TerminusResolver {
     constexpr MonotonicMs kWaitMsMax = 10'000;
     waited_ms_ += kStepMs;
     if (waited_ms_ > kWaitMsMax) {
-      return fail(
-          config::precondition_error("cannot store a selector until every cluster node and warm "
-                                     "standby has connected with a release that reads it"));
+      return fail(config::precondition_error(
+          "cannot store a selector until every cluster node and warm "
+          "standby has connected with a release that reads it, and max_store_format allows it"));
     }
     connection_.pause_for(kStepMs,
                           [go_on = before([this] { subscribe(); })] { go_on(std::nullopt); });

@@ -9,9 +9,9 @@ namespace {
 using replication::Entry, replication::LogId;
 
 Members members_in(const std::string& payload) {
-  auto members = replication::decode<Members>(payload);
-  if (!members) throw replication::ReplicaError("the list of members is malformed");
-  return std::move(*members);
+  auto logged = replication::decode<LoggedMembers>(payload);
+  if (!logged) throw replication::ReplicaError("the list of members is malformed");
+  return std::move(logged->members);
 }
 
 }  // namespace

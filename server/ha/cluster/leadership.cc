@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "queue/store/records/record.h"
 #include "server/ha/cluster/free_space.h"
 #include "server/ha/cluster/membership.h"
+#include "server/ha/cluster/store_formats.h"
 
 namespace leveret::cluster {
 
@@ -22,6 +22,7 @@ Leadership::Leadership(NodeContext& node, Callbacks callbacks)
 
 void Leadership::set_serving(bool serving) {
   is_serving_ = serving && end_reason_.empty();
+  if (is_serving_) node_.needed_format = disk_->needed_format();
   callbacks_.serving_changed();
 }
 
@@ -105,6 +106,7 @@ void Leadership::hand_over(const std::string& name, const std::string& why) {
 }
 
 void Leadership::tick() {
+  share_store_format();
   share_free_space();
   report_lost_followers();
   watch_preferred_node();
@@ -112,15 +114,8 @@ void Leadership::tick() {
   if (!node_.consensus->state().changes_members && unproposed_.empty()) update_members(node_);
 }
 
-void Leadership::limit_store_format(std::uint32_t own) {
-  std::uint32_t least = own;
-  for (const Member& member : node_.consensus->members().all) {
-    if (member.id == node_.hard_state.id) continue;
-    const Peer* peer = node_.peers.last_of(member.id);
-    least =
-        std::min(least, peer == nullptr ? queue::store::kFirstFormat : peer->status.store_format);
-  }
-  disk_->set_format_limit(least);
+void Leadership::share_store_format() {
+  disk_->set_format_limit(common_format(node_));
   if (is_serving_) node_.needed_format = disk_->needed_format();
 }
 

@@ -54,8 +54,6 @@ class Leadership {
   void advance(bool proposes_all);
   // The periodic work of a leader. REQUIRES: Consensus::may_propose().
   void tick();
-  // Lets the broker write the newest format that all members read. `own`: see StatusHeartbeat.
-  void limit_store_format(std::uint32_t own);
   // Closes the broker's disk, and transfers the leadership to the named node. If that node is not
   // up to date or `name` is empty, the successor is the voter with the longest log.
   void hand_over(const std::string& name, const std::string& why);
@@ -75,6 +73,7 @@ class Leadership {
   void step_down_if_damaged();
   void propose_batches(bool proposes_all);
   void end(const std::string& why);
+  void share_store_format();
   void share_free_space();
   void report_lost_followers();
   void watch_preferred_node();

@@ -27,6 +27,8 @@ struct Member {
   std::string name;
   std::string address;
   bool votes = false;  // false for a learner
+  // The newest store format that it allows; 0 if that is unknown. Only the log has this field.
+  std::uint32_t store_format = 0;
 };
 
 // The cluster's configuration in Raft's sense. Each log entry adds, removes, promotes or moves one
@@ -53,6 +55,17 @@ struct Members {
 
   std::uint64_t index = 0;  // the log entry that established this list
   std::vector<Member> all;
+};
+
+// The members in the log. Releases before 0.5.0 read it as Members, and write no formats.
+struct LoggedMembers {
+  static constexpr replication::Kind kKind = Members::kKind;
+  static void fields(auto& self, auto& visit) {
+    visit(self.members);
+    for (auto& member : self.members.all) visit.added(member.store_format);
+  }
+
+  Members members;
 };
 
 // Records that `leveret cluster recover` has made a new cluster from one member of another.

@@ -6,13 +6,15 @@
 #include <vector>
 
 #include "server/ha/cluster/free_space.h"
+#include "server/ha/cluster/store_formats.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::cluster {
 namespace {
 
 void propose_members(NodeContext& node, std::vector<Member> all) {
-  const Members members{node.replica.log().last().index + 1, std::move(all)};
+  update_formats(node, &all);
+  const LoggedMembers members{{node.replica.log().last().index + 1, std::move(all)}};
   node.consensus->propose({{},
                            replication::Entry::Type::kMembers,
                            replication::make_payload(replication::encode(members))});
@@ -137,6 +139,7 @@ void update_members(NodeContext& node) {
     propose_members(node, all);
     return;
   }
+  if (update_formats(node, &all)) propose_members(node, all);
 }
 
 }  // namespace leveret::cluster

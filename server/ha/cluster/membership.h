@@ -27,7 +27,7 @@ bool disk_hangs_beside(const NodeContext& node, const Member& successor);
 // These two return the reason for refusing the command, or an empty string.
 std::string add_member(NodeContext& node, const replication::Command& command);
 std::string remove_member(NodeContext& node, const replication::Command& command);
-// Stores the new address of a member, or makes a learner that has caught up a voter.
+// Stores new formats or a new address, or makes a learner that has caught up a voter.
 void update_members(NodeContext& node);
 
 }  // namespace leveret::cluster

@@ -89,7 +89,7 @@ struct StatusHeartbeat {
     visit.added(self.guards_space, self.is_full, self.recoveries, self.foreign);
     visit.added(self.readable_format, self.needed_format);
     visit.added(self.uptime_ms, self.is_draining);
-    visit.added(self.log_write_ms);
+    visit.added(self.log_write_ms, self.known_format);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -128,7 +128,8 @@ struct StatusHeartbeat {
   // The incarnations of the members that have applied other entries than the sender.
   std::vector<std::uint64_t> diverged;
 
-  // The newest format of the store that the sender and its warm standbys read.
+  // The newest format of the store that the sender and its warm standbys read, and that its
+  // max_store_format allows.
   std::uint32_t store_format = 1;
 
   // The sender pauses when its disk is full. An earlier release fails instead.
@@ -144,6 +145,8 @@ struct StatusHeartbeat {
   bool is_draining = false;     // the sender still serves, but is about to hand over
 
   std::uint64_t log_write_ms = 0;  // see EntryLog::write_ms()
+  // As `store_format`, but it does not wait for standbys that may be about to connect. 0: not sent.
+  std::uint32_t known_format = 0;
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

@@ -28,6 +28,7 @@ Node::Node(const replication::Environment& env, config::ClusterSettings settings
                            [this](const StatusHeartbeat& heard) { on_foreign_status(heard); }}),
       lease_(context_) {
   open_hard_state();
+  update_own_formats();
   context_.replica.set_guards_space(true);
   const replication::EntryLog& log = context_.replica.log();
   if (log.lost()) {
@@ -110,6 +111,7 @@ void Node::tick() {
   }
   if (ready_to_stop_) tick_before_stop();
   if (is_suspended_) return;
+  update_own_formats();
   guard_space();
   if (context_.consensus) context_.consensus->tick();
   if (!context_.replica.exists() && !repair_.catch_up().is_active()) found_if_possible();
@@ -179,7 +181,8 @@ void Node::describe_role(StatusHeartbeat* own) const {
   own->needs_after =
       catch_up.snapshot_index().value_or(consensus() ? consensus()->state().commit : UINT64_MAX);
   own->diverged = history_.diverged_incarnations();
-  own->store_format = standbys_.tracker().store_format();
+  own->store_format = context_.store_format;
+  own->known_format = context_.known_format;
   own->readable_format = queue::store::kFormatVersion;
   own->needed_format = context_.needed_format;
 }
@@ -189,7 +192,7 @@ bool Node::accept_status(const StatusHeartbeat& heard) {
   if (history_.is_outvoted_after(heard)) refuse_to_run();
   if (context_.hard_state.has_diverged) return false;
   history_.adopt_recoveries(heard);
-  if (heard.is_leader && heard.is_serving) context_.needed_format = heard.needed_format;
+  if (heard.is_leader && heard.is_serving) note_needed_format(heard.needed_format);
   if (!repair_.catch_up().is_active()) history_.detect_restore(heard);
   if (leadership_ && consensus() && consensus()->is_leader()) {
     if (heard.term == leadership_->term()) lease_.note_echo(heard);
@@ -217,6 +220,27 @@ void Node::refuse_to_run() {
   log.flush([&env, why = HistoryCheck::refusal(hard_state)] {
     env.fail(std::string("the data directory ") + why);
   });
+}
+
+void Node::set_max_store_format(std::uint32_t format) {
+  max_store_format_ = format;
+  update_own_formats();
+}
+
+void Node::update_own_formats() {
+  const std::uint32_t most = std::max(max_store_format_, context_.needed_format);
+  context_.store_format = std::min(standbys_.tracker().store_format(), most);
+  context_.known_format = std::min(standbys_.tracker().known_format(), most);
+}
+
+void Node::note_needed_format(std::uint32_t format) {
+  if (std::exchange(context_.needed_format, format) == format) return;
+  spdlog::logger& log = server::log_of(config::LogArea::kCluster);
+  if (format <= queue::store::kFormatVersion) return log.info("the store format is {}", format);
+  log.error(
+      "the store format is {}, but this release reads only up to {}, so this node cannot take "
+      "over. Upgrade it",
+      format, queue::store::kFormatVersion);
 }
 
 void Node::guard_space() {
@@ -279,7 +303,8 @@ void Node::log_changes() {
     names.reserve(members.all.size());
     for (const Member& member : members.all)
       names.push_back(member.name + (member.votes ? "" : " (learner)"));
-    log.info("the members are {}", fmt::join(names, ", "));
+    if (std::exchange(logged_members_, names) != names)
+      log.info("the members are {}", fmt::join(names, ", "));
   }
   const std::pair leader(state.term, state.leader);
   if (state.leader != 0 && logged_leader_ != leader) {
@@ -327,7 +352,6 @@ void Node::tick_as_leader() {
     leadership_->hand_over("", "its disk hangs");
   } else {
     lease_.extend();
-    leadership_->limit_store_format(standbys_.tracker().store_format());
     leadership_->tick();
   }
 }

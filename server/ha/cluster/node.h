@@ -57,6 +57,7 @@ class Node {
   void set_serving(bool serving);
   void set_preferred(std::string name) { context_.preferred = std::move(name); }
   void set_disk_limit(std::uint64_t bytes) { context_.disk_limit = bytes; }
+  void set_max_store_format(std::uint32_t format);
   void set_digests(std::vector<Digest> digests) { exchange_.set_digests(std::move(digests)); }
   // See Leadership::hand_over(). Does nothing if this node has not been elected.
   void hand_over(const std::string& name, const std::string& why);
@@ -102,6 +103,8 @@ class Node {
   void on_foreign_status(const StatusHeartbeat& heard);
   // Stores that this node must not run again, and then reports a failure.
   void refuse_to_run();
+  void update_own_formats();
+  void note_needed_format(std::uint32_t format);
   void guard_space();
   bool is_full() const { return replica().is_full() || repair_.catch_up().lacks_space(); }
   // True if this new leader would block the publishers, and its successor would not.
@@ -131,6 +134,7 @@ class Node {
   bool is_suspended_ = false;
   bool is_stopping_ = false;
   bool is_draining_ = false;
+  std::uint32_t max_store_format_ = UINT32_MAX;
   std::optional<MonotonicMs> process_started_at_;
   std::function<void()> ready_to_stop_;
   // Counted in ticks, because a paused process has not read the leader's messages yet.
@@ -144,6 +148,7 @@ class Node {
   // What log_changes() has last reported.
   std::pair<std::uint64_t, std::uint64_t> logged_leader_;  // term and id
   std::uint64_t logged_members_index_ = 0;
+  std::vector<std::string> logged_members_;
   std::uint64_t leader_changes_ = 0;
 };
 

@@ -63,9 +63,10 @@ struct NodeContext {
   PeerTable peers;
   // Null before the node has joined a cluster, while it switches to a snapshot, and after stop().
   std::unique_ptr<Consensus> consensus;
-  std::string preferred;                  // the current value of cluster.prefer
-  std::uint64_t disk_limit = 0;           // the current value of limits.disk_free_limit, in bytes
-  std::uint32_t needed_format = 1;        // of the store, as the last leader has reported it
+  std::string preferred;            // the current value of cluster.prefer
+  std::uint64_t disk_limit = 0;     // the current value of limits.disk_free_limit, in bytes
+  std::uint32_t needed_format = 0;  // of the store, from the last leader; 0: none has reported it
+  std::uint32_t store_format = 1, known_format = 1;  // of this node; see StatusHeartbeat
   bool is_own_address_confirmed = false;  // another node has reached this one at own_address()
   bool has_data = false;  // the directory has data files, and the node has not joined a cluster
 };

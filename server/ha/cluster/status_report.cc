@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/ha/cluster/free_space.h"
+#include "server/ha/cluster/store_formats.h"
 
 namespace leveret::cluster {
 namespace {
@@ -48,6 +49,7 @@ replication::PeerStatus describe_member(const NodeContext& node, const Member& m
     row.bytes_behind = lag.bytes;
     row.ms_behind = static_cast<std::int64_t>(lag.ms);
   }
+  if (const std::uint32_t format = format_of(member, heard)) row.max_store_format = format;
   if (heard == nullptr) {
     row.has_lost_data = node.peers.find_unjoined(member.name) != nullptr;
     return row;
@@ -120,6 +122,7 @@ replication::Status make_status_report(const NodeContext& node, const StatusHear
   report.term = own.term;
   report.log_bytes = node.replica.log().bytes_after(0);
   report.preferred = node.preferred;
+  if (node.needed_format != 0) report.store_format = node.needed_format;
   report.reserve_bytes = node.env.sizes.broker_reserve();
   // A node that is not a member yet shows the cluster as the members describe it.
   const Members newest = newest_members(node, own);

@@ -49,8 +49,12 @@ std::uint64_t StandbyTracker::retain_after() const {
 }
 
 std::uint32_t StandbyTracker::store_format() const {
+  const bool knows_all = clock_.now_ms() - last_arrival_ >= kStandbySilentMs;
+  return knows_all ? known_format() : queue::store::kFirstFormat;
+}
+
+std::uint32_t StandbyTracker::known_format() const {
   const MonotonicMs now = clock_.now_ms();
-  if (now - last_arrival_ < kStandbySilentMs) return queue::store::kFirstFormat;
   std::uint32_t least = queue::store::kFormatVersion;
   for (const auto& [name, standby] : standbys_) {
     if (now - standby.heard_at <= kStandbyForgottenMs)

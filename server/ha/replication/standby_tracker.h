@@ -22,8 +22,9 @@ class StandbyTracker {
   void note(const std::string& route, const Pull& pull, const Pulled& answer);
   // The lowest index after which a reachable standby needs the log. UINT64_MAX if there is none.
   std::uint64_t retain_after() const;
-  // The newest format of the store that this process and all listed standbys read. It is the first
-  // format while more standbys may be about to connect.
+  // The newest format of the store that this process and all listed standbys read.
+  std::uint32_t known_format() const;
+  // The same, but it is the first format while more standbys may be about to connect.
   std::uint32_t store_format() const;
   // Appends a row for each standby. A silent one is listed for an hour, so that an operator notices
   // it. `needed_format`: see Disk::note_format().

@@ -33,6 +33,8 @@ struct PeerStatus {
   // The address in its own configuration, if it does not answer there and `address` is another one.
   std::string failing_address = {};
   bool is_too_old = false;  // its release cannot read the data; also set for a warm standby
+  // The newest store format that its release, its settings and its standbys allow.
+  std::optional<std::uint32_t> max_store_format = {};
 };
 
 // A node that uses the cluster's name and secret, but is not a member.
@@ -76,6 +78,7 @@ struct Status {
   std::vector<Outsider> outsiders = {};
   // On a follower that hears its leader: why the cluster cannot rely on it, or empty.
   std::string unready = {};
+  std::optional<std::uint32_t> store_format = {};  // empty until a broker has reported it
 };
 
 }  // namespace leveret::replication

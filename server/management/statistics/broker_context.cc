@@ -27,7 +27,9 @@ std::string BrokerContext::federation_name() const {
 }
 
 replication::Status BrokerContext::replication_status() const {
-  return replication.status ? replication.status() : replication::Status();
+  replication::Status status = replication.status ? replication.status() : replication::Status();
+  status.store_format = store.store().format();
+  return status;
 }
 
 std::string node_name(const config::Settings& settings) {

@@ -72,10 +72,11 @@ void wait_for_rule_format(Control& control, std::uint32_t format,
   constexpr MonotonicMs kStepMs = 200;
   if (allow_rule_format(control, format)) return again();
   if (left_ms <= 0) {
-    return reply(control.loop,
-                 config::precondition_error(
-                     "cannot store this x-rule or x-conflict until every cluster node and warm "
-                     "standby has connected with a release that reads it"));
+    return reply(
+        control.loop,
+        config::precondition_error(
+            "cannot store this x-rule or x-conflict until every cluster node and warm "
+            "standby has connected with a release that reads it, and max_store_format allows it"));
   }
   const auto next = control.turn.with_actor(
       [=, &control] { wait_for_rule_format(control, format, again, reply, left_ms - kStepMs); });

@@ -28,6 +28,7 @@ void write_cluster_status(JsonWriter& out, const replication::Status& status) {
   out.field("leader", status.leader).field("serving", status.serving).field("term", status.term);
   out.field("commit", status.commit).field("log_bytes", status.log_bytes);
   out.field("preferred", status.preferred).field("preferred_waits", status.preferred_waits);
+  out.field("store_format", status.store_format);
   out.objects("nodes", status.peers, [&](const replication::PeerStatus& peer) {
     out.field("name", peer.name).field("address", peer.address).field("role", peer.role);
     out.field("votes", peer.votes)
@@ -39,6 +40,7 @@ void write_cluster_status(JsonWriter& out, const replication::Status& status) {
     if (status.cluster.empty() || peer.role == "copy") return;
     out.field("is_current", peer.is_current).field("free_bytes", peer.free_bytes);
     out.field("differing_keys", peer.differing_keys).field("damage", peer.damage);
+    out.field("store_format", status.store_format).field("max_store_format", peer.max_store_format);
   });
 }
 

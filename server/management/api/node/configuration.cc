@@ -89,6 +89,7 @@ HttpResponse get_configuration(Call& call) {
     out.field("durability", std::array<std::string, 3>{
                                 "fsync", "interval " + with_ms(first.durability.interval_ms),
                                 "os"}[static_cast<std::size_t>(first.durability.mode)]);
+    if (now->max_store_format != UINT32_MAX) out.field("max_store_format", now->max_store_format);
     const Alarms::State alarms = alarm_state(call.node);
     write_yaml_section(out, config::yaml_keys::kLimits, now->limits, [&](std::string_view name) {
       if (name == "memory_watermark") out.field(name, alarms.memory_limit);

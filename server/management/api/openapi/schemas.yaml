@@ -899,6 +899,7 @@ Cluster:
   term: integer
   commit: integer The index of the last committed log entry.
   log_bytes: integer
+  store_format: integer The format that a release must read to open the data.
   nodes:
     - name: string
       address: string
@@ -913,3 +914,5 @@ Cluster:
       free_bytes: integer The free space on its disk.
       differing_keys: string[] The top-level keys in which its configuration file differs from the leader's.
       damage: string What is wrong with its files.
+      store_format: integer The format of the data, which is the same on all nodes.
+      max_store_format: integer The newest format that its release, its settings and its warm standbys allow.

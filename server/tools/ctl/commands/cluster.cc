@@ -59,7 +59,8 @@ void show_cluster(const Invocation& call) {
                   "fetches_files", "bytes_behind", "ms_behind", "version"};
   // Scripts count columns, so new ones go to the end.
   if (!cluster.text("name").empty())
-    columns.insert(columns.end(), {"is_current", "free_bytes", "differing_keys", "damage"});
+    columns.insert(columns.end(), {"is_current", "free_bytes", "differing_keys", "damage",
+                                   "store_format", "max_store_format"});
   print_table(call, columns, cluster.objects("nodes"));
 }
 
