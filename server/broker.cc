@@ -149,6 +149,7 @@ Broker::Broker(config::Configuration configuration, ConfigurationSource source, 
   store_ = std::make_unique<RunningStore>(loops_, settings.data_dir, settings.durability,
                                           memory.journal, events, replication_.store);
   store_->store().set_max_format(settings.max_store_format);
+  store_->store().store_clock_lead(settings.max_store_format);
   control_loop().add_part<RetainedStore>(settings.data_dir, *replication_.database, clock);
   auto& losses = control_loop().add_part<LossRegister>(clock);
   const auto gather_usage = std::make_shared<GatherUsage>();

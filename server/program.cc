@@ -98,8 +98,10 @@ int serve_alone(leveret::config::Configuration configuration,
   files.controls.take_snapshot = [&disk] { return disk.take_snapshot(); };
   if (leveret::server::was_promoted_with(settings.data_dir, configuration.as_read.digest))
     files.end_promotion = [dir = settings.data_dir] { leveret::server::forget_promotion(dir); };
+  files.store.clock_lead_ms = leveret::replication::ClockLead::read(disk);
   leveret::server::Broker broker(std::move(configuration), std::move(source), clock, files);
   broker.start();
+  if (files.store.clock_lead_ms != 0) leveret::replication::ClockLead::forget(disk);
   if (copies) copies->begin_serving();
   const leveret::server::Signals::Receiver receiver(
       signals, [&broker](int signal) { broker.take_signal(signal); });

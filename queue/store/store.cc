@@ -64,6 +64,7 @@ Store::Store(Disk& disk, const Clock& clock, Worker& worker, Options options)
       recovered_.next_journal_file);
   budget_ = std::make_unique<DiskBudget>(disk_, *journal_, options_.journal_file_bytes);
   segments_.set_budget(*budget_);
+  recovered_.clock.offset_ms -= options_.clock_lead_ms;
   store_clock_ =
       std::make_unique<StoreClock>(clock, *journal_, recovered_.clock, options_.on_clock_step);
   for (auto& [id, queue] : recovered_.queues)
@@ -100,6 +101,14 @@ void Store::set_max_format(std::uint32_t most) {
   most = std::max(most, format());
   journal_->set_max_format(most);
   segments_.set_max_format(most);
+}
+
+// A broker that has just taken these files over has no standby whose release could matter.
+void Store::store_clock_lead(std::uint32_t max_format) {
+  if (options_.clock_lead_ms == 0 || std::max(max_format, format()) < kSharedBodyFormat) return;
+  journal_->raise_format(kSharedBodyFormat);
+  journal_->note_clock(store_clock_->now());
+  journal_->sync();
 }
 
 bool Store::allow_trailers() {

@@ -52,6 +52,9 @@ class Store {
     std::function<void(const Damage&)> on_damage;             // any thread
     std::function<void(const std::string&)> on_disk_trouble;  // any thread; nothing is lost
     StoreClock::OnStep on_clock_step = nullptr;
+    // How far the wall clock is ahead of that of the machine which has written the files. The
+    // owner must call store_clock_lead().
+    std::int64_t clock_lead_ms = 0;
     // Gets each format that the store begins to use, once; any thread. It must not call the store.
     std::function<void(std::uint32_t)> on_format_raised = nullptr;
   };
@@ -64,6 +67,8 @@ class Store {
   std::uint32_t format() const { return reported_format_; }
   // Keeps the format from being raised beyond this one. Any thread.
   void set_max_format(std::uint32_t most);
+  // Makes Options::clock_lead_ms durable, unless that needs a format above `max_format`. Blocks.
+  void store_clock_lead(std::uint32_t max_format);
 
   Journal& journal() { return *journal_; }
   StoreClock& clock() { return *store_clock_; }

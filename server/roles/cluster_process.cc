@@ -170,7 +170,8 @@ Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>
       /*on_closed=*/[this] { loops_.env().post([this] { node_.set_serving(false); }); }};
   {
     const TlsFallback fallback(std::move(tls_files));
-    own_broker_.emplace(configuration_.current(), configuration_.source(), clock_, replication);
+    own_broker_.emplace(configuration_.current(), configuration_.source(), node_.broker_clock(),
+                        replication);
   }
   own_broker_->start();
   return *own_broker_;

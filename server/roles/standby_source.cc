@@ -90,7 +90,8 @@ void StandbySource::receive(const std::string& route, std::string_view message) 
   if (!is_serving_) return;
   const replication::Environment& env = loops_.env();
   if (const auto pull = replication::decode<replication::Pull>(message)) {
-    const replication::Pulled answer = backlog_.answer(*pull);
+    replication::Pulled answer = backlog_.answer(*pull);
+    answer.wall_ms = static_cast<std::uint64_t>(env.clock.wall_ms());
     standbys_.note(route, *pull, answer);
     alone_from_ = env.clock.now_ms() + replication::kStandbyForgottenMs;
     disk_.set_format_limit(standbys_.store_format());
@@ -110,7 +111,9 @@ void StandbySource::receive(const std::string& route, std::string_view message) 
 
 replication::Status StandbySource::status() {
   replication::Status status;
-  loops_.call([&] { standbys_.add_status(disk_.needed_format(), &status.peers); });
+  loops_.call([&] {
+    standbys_.add_status(disk_.needed_format(), loops_.env().clock.wall_ms(), &status.peers);
+  });
   return status;
 }
 

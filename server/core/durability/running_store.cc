@@ -140,6 +140,14 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
         .warn("the system clock was set {} by {} s; delays and TTLs continue unchanged",
               step_ms > 0 ? "forward" : "back", std::abs(step_ms) / 1000);
   };
+  options.clock_lead_ms = replicated.clock_lead_ms;
+  if (options.clock_lead_ms != 0) {
+    log_of(LogArea::kStore)
+        .warn(
+            "the system clock is {} s ahead of the clock that has written this data; delays and "
+            "TTLs continue unchanged",
+            options.clock_lead_ms / 1000);
+  }
   options.on_format_raised = log_raised_format;
   options.on_disk_trouble = [](const std::string& what) {
     log_of(LogArea::kStore).warn("{}; trying again later", what);

@@ -37,6 +37,7 @@ class RunningStore {
     std::function<void()> on_loss = [] {};
     // See CommitPoint::Calls.
     AsyncSync::Start start_sync = nullptr;
+    std::int64_t clock_lead_ms = 0;  // see Store::Options
   };
 
   // Reads the store, before the loops run. `journal_most`: bytes that the journal may grow to,

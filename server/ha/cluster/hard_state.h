@@ -20,6 +20,7 @@ struct HardState {
     visit(self.id, self.name, self.term, self.vote, self.damaged, self.beyond_repair);
     visit.added(self.has_diverged);
     visit.added(self.is_superseded, self.recoveries);
+    visit.added(self.cluster_time_ms);
   }
 
   // Both functions block, and throw replication::ReplicaError. read() returns nothing if the
@@ -46,6 +47,7 @@ struct HardState {
   bool is_superseded = false;
   // The recoveries that have led to this node's cluster, oldest first.
   std::vector<Recovery> recoveries = {};
+  std::uint64_t cluster_time_ms = 0;  // when this was written; see ClusterClock
 };
 
 }  // namespace leveret::cluster

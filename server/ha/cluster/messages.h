@@ -89,7 +89,7 @@ struct StatusHeartbeat {
     visit.added(self.guards_space, self.is_full, self.recoveries, self.foreign);
     visit.added(self.readable_format, self.needed_format);
     visit.added(self.uptime_ms, self.is_draining);
-    visit.added(self.log_write_ms, self.known_format);
+    visit.added(self.log_write_ms, self.known_format, self.wall_ms, self.cluster_time_ms);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -147,6 +147,8 @@ struct StatusHeartbeat {
   std::uint64_t log_write_ms = 0;  // see EntryLog::write_ms()
   // As `store_format`, but it does not wait for standbys that may be about to connect. 0: not sent.
   std::uint32_t known_format = 0;
+  std::uint64_t wall_ms = 0;          // of the sender's machine; 0 before release 0.5.0
+  std::uint64_t cluster_time_ms = 0;  // see ClusterClock; 0: the sender does not know it
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

@@ -71,6 +71,7 @@ void Node::open_hard_state() {
 void Node::found_if_possible() {
   const std::optional<Members> members = first_members(exchange_.own_status(), context_.peers);
   if (!members) return;
+  if (context_.has_data) clock_.continue_own_time();
   context_.replica.begin_with(
       [&env = context_.env, members] { found_cluster(env.disk, *members, env.random); },
       [this] { start_consensus(); });
@@ -112,6 +113,7 @@ void Node::tick() {
   if (ready_to_stop_) tick_before_stop();
   if (is_suspended_) return;
   update_own_formats();
+  clock_.tick(/*is_serving=*/consensus() && leadership_ && leadership_->is_serving());
   guard_space();
   if (context_.consensus) context_.consensus->tick();
   if (!context_.replica.exists() && !repair_.catch_up().is_active()) found_if_possible();
@@ -319,6 +321,7 @@ void Node::begin_leadership() {
   const auto announce = [this] {
     if (!is_suspended_) exchange_.send();
   };
+  clock_.begin_leading();
   leadership_.emplace(context_, Leadership::Callbacks{
                                     .changed = [this] { on_change(); },
                                     .serving_changed = announce,
@@ -423,7 +426,7 @@ replication::Status Node::status() const {
   replication::Status report = make_status_report(context_, exchange_.own_status());
   report.serving = !serving_target().empty();
   report.leader_changes = leader_changes_;
-  standbys_.tracker().add_status(context_.needed_format, &report.peers);
+  standbys_.tracker().add_status(context_.needed_format, context_.cluster_time(), &report.peers);
   return report;
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/ha/cluster/cluster_clock.h"
 #include "server/ha/cluster/file_repair.h"
 #include "server/ha/cluster/history_check.h"
 #include "server/ha/cluster/leader_lease.h"
@@ -88,6 +89,8 @@ class Node {
   std::string serving_target() const;
   // See Controls::lease_until. Any thread may read the value.
   const std::atomic<MonotonicMs>& lease_until() const { return lease_.until(); }
+  // The clock for the broker of an elected node. Any thread may read it.
+  const Clock& broker_clock() const { return clock_; }
   const replication::Replica& replica() const { return context_.replica; }
   // See NodeContext::consensus.
   const Consensus* consensus() const { return context_.consensus.get(); }
@@ -128,6 +131,7 @@ class Node {
   HistoryCheck history_;
   StatusExchange exchange_;
   LeaderLease lease_;
+  ClusterClock clock_{context_};
   std::optional<Leadership> leadership_;  // stays set after the leadership has ended
   // The node waits for its disk before it starts the consensus, or it has been stopped. It sends
   // nothing and ignores ticks meanwhile.

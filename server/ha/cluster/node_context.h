@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -25,6 +26,10 @@ struct NodeContext {
   MonotonicMs now() const { return env.clock.now_ms(); }
   // Returns 0 while this node belongs to no cluster.
   std::uint64_t cluster_id() const { return replica.applied().cluster_id; }
+  // See ClusterClock. Empty until this node has heard it from another one, or leads.
+  std::optional<std::int64_t> cluster_time() const {
+    return time_offset_ms ? std::optional(now() + *time_offset_ms) : std::nullopt;
+  }
   std::string own_address() const { return settings.nodes.at(settings.node).text(); }
   // Where that other member is reached. A new address is used before the log has it, because no
   // entry can be committed after a majority has moved.
@@ -67,6 +72,7 @@ struct NodeContext {
   std::uint64_t disk_limit = 0;     // the current value of limits.disk_free_limit, in bytes
   std::uint32_t needed_format = 0;  // of the store, from the last leader; 0: none has reported it
   std::uint32_t store_format = 1, known_format = 1;  // of this node; see StatusHeartbeat
+  std::optional<std::int64_t> time_offset_ms;        // of cluster_time() from now()
   bool is_own_address_confirmed = false;  // another node has reached this one at own_address()
   bool has_data = false;  // the directory has data files, and the node has not joined a cluster
 };

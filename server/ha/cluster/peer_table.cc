@@ -32,6 +32,9 @@ bool PeerTable::note(const std::string& route, StatusHeartbeat status) {
     peer.address_since = clock_.now_ms();
     peer.is_address_confirmed = false;
   }
+  if (is_new) peer.wall_clock = peer.cluster_clock = {};
+  peer.wall_clock.note(status.wall_ms, clock_.now_ms());
+  peer.cluster_clock.note(status.cluster_time_ms, clock_.now_ms());
   foreign_.erase(status.self.address);
   peer.status = std::move(status);
   peer.route = route;

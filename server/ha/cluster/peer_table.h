@@ -9,6 +9,7 @@
 
 #include "protocol/base/clock.h"
 #include "server/ha/cluster/messages.h"
+#include "server/ha/replication/remote_clock.h"
 
 namespace leveret::cluster {
 
@@ -26,6 +27,7 @@ struct Peer {
   // Since when the peer has reported `status.self.address`, and whether it has answered there.
   MonotonicMs address_since = 0;
   bool is_address_confirmed = false;
+  replication::RemoteClock wall_clock = {}, cluster_clock = {};
 };
 
 // The latest status heartbeat of each other node, whether it is a member or not. A node counts as

@@ -14,6 +14,7 @@ void StandbyFeed::answer(const std::string& route, const replication::Pull& pull
   const bool is_ahead = pull.after.index > applied;
   replication::Pulled pulled;
   pulled.after = pull.after;
+  pulled.wall_ms = static_cast<std::uint64_t>(node_.cluster_time().value_or(0));
   pulled.needs_snapshot =
       pull.cluster_id != node_.cluster_id() || (!is_ahead && !log.has(pull.after));
   std::vector<replication::LoggedEntry> run;

@@ -61,6 +61,9 @@ replication::PeerStatus describe_member(const NodeContext& node, const Member& m
   if (is_self && own.is_serving && own.self.address != member.address &&
       !node.is_own_address_confirmed)
     row.failing_address = own.self.address;
+  const auto wall_ms =
+      is_self ? std::optional(node.env.clock.wall_ms()) : peer->wall_clock.at(node.now());
+  if (const auto time = node.cluster_time(); time && wall_ms) row.clock_skew_ms = *wall_ms - *time;
   row.has_disk_alarm = has_disk_alarm(node, *heard);
   row.fetches_files = heard->fetches_files;
   row.version = heard->version;

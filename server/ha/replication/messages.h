@@ -91,6 +91,7 @@ struct Pull {
   static void fields(auto& self, auto& visit) {
     visit(self.name, self.cluster_id, self.after, self.fetches_files);
     visit.added(self.store_format);
+    visit.added(self.wall_ms);
   }
 
   std::string name;  // the standby's name in logs and in the status
@@ -98,18 +99,21 @@ struct Pull {
   LogId after;
   bool fetches_files = false;
   std::uint32_t store_format = 1;  // the newest format of the store that the standby reads
+  std::uint64_t wall_ms = 0;       // of the standby's machine; 0 before release 0.5.0
 };
 
 struct Pulled {
   static constexpr Kind kKind = Kind::kPulled;
   static void fields(auto& self, auto& visit) {
     visit(self.after, self.needs_snapshot, self.entries, self.bytes_left);
+    visit.added(self.wall_ms);
   }
 
   LogId after;
   bool needs_snapshot = false;  // the source cannot continue from that entry
   std::vector<Entry> entries;
   std::uint64_t bytes_left = 0;
+  std::uint64_t wall_ms = 0;  // of the broker that writes the files; 0: it is not known
 };
 
 }  // namespace leveret::replication

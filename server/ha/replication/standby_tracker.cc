@@ -34,6 +34,7 @@ void StandbyTracker::note(const std::string& route, const Pull& pull, const Pull
   standby.bytes_behind = answer.bytes_left;
   standby.fetches_files = pull.fetches_files || answer.needs_snapshot;
   standby.heard_at = now;
+  standby.clock.note(pull.wall_ms, now);
   standby.store_format = pull.store_format;
   if (is_new) last_arrival_ = now;
   if (is_new || (answer.bytes_left == 0 && !standby.fetches_files)) standby.current_at = now;
@@ -63,13 +64,16 @@ std::uint32_t StandbyTracker::known_format() const {
   return least;
 }
 
-void StandbyTracker::add_status(std::uint32_t needed_format, std::vector<PeerStatus>* peers) const {
+void StandbyTracker::add_status(std::uint32_t needed_format, std::optional<std::int64_t> wall_ms,
+                                std::vector<PeerStatus>* peers) const {
   const MonotonicMs now = clock_.now_ms();
   for (const auto& [name, standby] : standbys_) {
     if (now - standby.heard_at > kStandbyForgottenMs) continue;
     peers->push_back({name, standby.route, "copy", false, now - standby.heard_at < kStandbySilentMs,
                       standby.fetches_files, standby.bytes_behind, now - standby.current_at});
     peers->back().is_too_old = standby.store_format < needed_format;
+    if (const auto time = standby.clock.at(now); time && wall_ms && peers->back().reachable)
+      peers->back().clock_skew_ms = *time - *wall_ms;
   }
 }
 

@@ -8,6 +8,7 @@
 
 #include "protocol/base/clock.h"
 #include "server/ha/replication/messages.h"
+#include "server/ha/replication/remote_clock.h"
 #include "server/ha/replication/status.h"
 
 namespace leveret::replication {
@@ -27,8 +28,9 @@ class StandbyTracker {
   // The same, but it is the first format while more standbys may be about to connect.
   std::uint32_t store_format() const;
   // Appends a row for each standby. A silent one is listed for an hour, so that an operator notices
-  // it. `needed_format`: see Disk::note_format().
-  void add_status(std::uint32_t needed_format, std::vector<PeerStatus>* peers) const;
+  // it. `needed_format`: see Disk::note_format(). `wall_ms`: see Pulled.
+  void add_status(std::uint32_t needed_format, std::optional<std::int64_t> wall_ms,
+                  std::vector<PeerStatus>* peers) const;
 
  private:
   struct Standby {
@@ -37,6 +39,7 @@ class StandbyTracker {
     std::uint64_t bytes_behind = 0;
     bool fetches_files = false;
     std::uint32_t store_format = 1;
+    RemoteClock clock;
     MonotonicMs heard_at = 0;
     MonotonicMs current_at = 0;  // when it was last sent every available entry
   };

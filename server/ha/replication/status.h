@@ -35,6 +35,8 @@ struct PeerStatus {
   bool is_too_old = false;  // its release cannot read the data; also set for a warm standby
   // The newest store format that its release, its settings and its standbys allow.
   std::optional<std::uint32_t> max_store_format = {};
+  // How far its clock is ahead of the broker's, if that is known; also set for a warm standby.
+  std::optional<std::int64_t> clock_skew_ms = {};
 };
 
 // A node that uses the cluster's name and secret, but is not a member.

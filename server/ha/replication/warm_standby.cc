@@ -55,7 +55,8 @@ void WarmStandby::pull() {
   pull_at_ = env_.clock.now_ms() + kPullAgainMs;
   const Checkpoint& copied = needs_snapshot_ ? fetch_->checkpoint() : replica_.applied();
   env_.send(source_, encode(Pull{name_, copied.cluster_id, replica_.log().last(), needs_snapshot_,
-                                 queue::store::kFormatVersion}));
+                                 queue::store::kFormatVersion,
+                                 static_cast<std::uint64_t>(env_.clock.wall_ms())}));
 }
 
 void WarmStandby::receive(std::string_view message) {
@@ -71,6 +72,9 @@ void WarmStandby::take(const Pulled& pulled) {
   EntryLog& log = replica_.log();
   if (!has_log() || pulled.after != log.last()) return;
   if (pulled.needs_snapshot) return request_snapshot();
+  source_clock_.note(pulled.wall_ms, env_.clock.now_ms());
+  if (const auto time = source_clock_.at(env_.clock.now_ms()))
+    lead_.note(env_.clock.wall_ms() - *time);
   for (const Entry& entry : pulled.entries) {
     if (entry.log_id.index != log.last().index + 1) return;
     log.append(entry, entry.log_id.index);

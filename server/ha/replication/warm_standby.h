@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "server/ha/replication/audit.h"
+#include "server/ha/replication/remote_clock.h"
 #include "server/ha/replication/replica.h"
 #include "server/ha/replication/snapshot_fetch.h"
 #include "server/ha/replication/status.h"
@@ -52,6 +53,8 @@ class WarmStandby {
   const Events events_;
   Replica replica_;
   Audit audit_;
+  RemoteClock source_clock_;
+  ClockLead lead_{env_};
   std::optional<SnapshotFetch> fetch_;
   bool needs_snapshot_ = false;
   bool waits_for_workers_ = false;

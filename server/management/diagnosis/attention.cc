@@ -15,6 +15,7 @@
 #include "config/model/federation_settings.h"
 #include "server/core/control/routes/routing_problems.h"
 #include "server/core/queues/inspection/exchange_tallies.h"
+#include "server/ha/replication/remote_clock.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 #include "server/management/diagnosis/resource_findings.h"
 #include "server/management/diagnosis/routing_findings.h"
@@ -111,18 +112,22 @@ const char* trouble_of(const replication::PeerStatus& peer, const replication::S
 
 void add_peers(Findings& all, const BrokerContext& node, const replication::Status& status) {
   for (const replication::PeerStatus& peer : status.peers) {
+    const std::int64_t skew_ms = peer.clock_skew_ms.value_or(0);
     const auto warn = [&](std::string_view trouble) {
-      all.push_back(of_node(node, Severity::kWarning, trouble,
-                            {{"name", peer.name},
-                             {"time", duration_text(peer.ms_behind)},
-                             {"damage", peer.damage},
-                             {"address", peer.failing_address},
-                             {"keys", fmt::to_string(fmt::join(peer.differing_keys, ", "))}}));
+      all.push_back(of_node(
+          node, Severity::kWarning, trouble,
+          {{"name", peer.name},
+           {"time", duration_text(peer.ms_behind)},
+           {"damage", peer.damage},
+           {"skew", duration_text(std::abs(skew_ms)) + (skew_ms > 0 ? " ahead of" : " behind")},
+           {"address", peer.failing_address},
+           {"keys", fmt::to_string(fmt::join(peer.differing_keys, ", "))}}));
       if (!status.cluster.empty() && peer.role != "copy") all.back().name = "rabbit@" + peer.name;
     };
     if (const char* trouble = trouble_of(peer, status)) warn(trouble);
     if (!peer.differing_keys.empty()) warn("configuration_differs");
     if (!peer.failing_address.empty()) warn("peer_address");
+    if (std::abs(skew_ms) > replication::kClockToleranceMs) warn("clock_skew");
   }
   for (const replication::Outsider& it : status.outsiders) {
     all.push_back(of_node(node, Severity::kWarning,

@@ -37,6 +37,7 @@ void write_cluster_status(JsonWriter& out, const replication::Status& status) {
     out.field("bytes_behind", peer.bytes_behind)
         .field("ms_behind", peer.ms_behind)
         .field("version", peer.version);
+    out.field("clock_skew_ms", peer.clock_skew_ms);
     if (status.cluster.empty() || peer.role == "copy") return;
     out.field("is_current", peer.is_current).field("free_bytes", peer.free_bytes);
     out.field("differing_keys", peer.differing_keys).field("damage", peer.damage);

@@ -910,6 +910,7 @@ Cluster:
       bytes_behind: integer How much of the log it lacks.
       ms_behind: integer The age of the oldest entry that it lacks.
       version: string
+      clock_skew_ms: integer How far its clock is ahead of the time that the broker uses.
       is_current: boolean Whether it answers, keeps up and has valid files.
       free_bytes: integer The free space on its disk.
       differing_keys: string[] The top-level keys in which its configuration file differs from the leader's.

@@ -60,7 +60,7 @@ void show_cluster(const Invocation& call) {
   // Scripts count columns, so new ones go to the end.
   if (!cluster.text("name").empty())
     columns.insert(columns.end(), {"is_current", "free_bytes", "differing_keys", "damage",
-                                   "store_format", "max_store_format"});
+                                   "store_format", "max_store_format", "clock_skew_ms"});
   print_table(call, columns, cluster.objects("nodes"));
 }
 
