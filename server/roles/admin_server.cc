@@ -160,6 +160,10 @@ HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {
 }
 
 HttpResponse AdminServer::answer_of_broker(const HttpRequest& request) const {
+  // Like `shutdown`, this is no route of the management port. It also works without a leader.
+  if (request.path == std::vector<std::string>{"api", "cluster", "stop"} &&
+      request.method == "POST" && callbacks_.stop_cluster)
+    return callbacks_.stop_cluster(request);
   if (auto answer = callbacks_.ask_broker(Service::kLocal, request)) return std::move(*answer);
   if (has_lost_majority(callbacks_.status())) {
     return error_response(

@@ -28,6 +28,8 @@ class AdminServer {
     std::function<HttpResponse(const HttpRequest&)> answer_node = {};
     // In a cluster: answers when the clients of the follower that the body names are closed.
     std::function<HttpResponse(const HttpRequest&)> drain_follower = {};
+    // In a cluster: answers when all reachable nodes have been told to shut down.
+    std::function<HttpResponse(const HttpRequest&)> stop_cluster = {};
   };
 
   // `local_key` refers to Sockets::local_key(), which is set before the first request.

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "protocol/base/thread.h"
+#include "server/management/api/api.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/net/inherited_listeners.h"
 #include "server/runtime/net/local_socket.h"
@@ -42,11 +43,12 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
       cluster_reload_(reloader_, forwarder_, [this] { return status(); }),
       admin_(settings_, clock, sockets_.local_key(),
              {.status = [this] { return status(); },
-              .stop = [this] { on_ports_loop([this] { shut_down(SIGTERM); }); },
+              .stop = [this] { on_ports_loop([this] { shut_down("SIGTERM received"); }); },
               .ask_broker = std::bind_front(&ClusterProcess::ask_broker, this),
               .reloads = cluster_reload_,
               .answer_node = std::bind_front(&ClusterReload::answer_node, &cluster_reload_),
-              .drain_follower = std::bind_front(&ClusterProcess::drain_follower, this)}) {
+              .drain_follower = std::bind_front(&ClusterProcess::drain_follower, this),
+              .stop_cluster = std::bind_front(&ClusterProcess::stop_cluster, this)}) {
   node_.set_digests(configuration_.summary().digests);
   node_.set_disk_limit(Alarms::disk_limit_of(settings_.limits));
   node_.set_max_store_format(settings_.max_store_format);
@@ -84,6 +86,7 @@ cluster::Node::Events ClusterProcess::node_events() {
     loops_.drop_tunnels({lost.name, lost.address});
   };
   events.handover_wanted = std::bind_front(&ClusterProcess::hand_over_without_loss, this);
+  events.cluster_stops = std::bind_front(&ClusterProcess::follow_cluster_stop, this);
   return events;
 }
 
@@ -101,7 +104,8 @@ void ClusterProcess::run() {
     if (signal == SIGHUP) return reloader_.take_signal();
     // The loop may be about to restart the process, and would then never see this signal.
     lifecycle_.request_exit();
-    on_ports_loop([this, signal] { shut_down(signal); });
+    on_ports_loop(
+        [this, signal] { shut_down(signal == SIGTERM ? "SIGTERM received" : "SIGINT received"); });
   });
   // The node is ready without a leader, because the other nodes may be away for any time.
   notify_systemd("READY=1");
@@ -320,8 +324,30 @@ void ClusterProcess::accept_configuration(const config::Configuration& fresh) {
   });
 }
 
-void ClusterProcess::shut_down(int signal) {
-  spdlog::info("{} received, shutting down", signal == SIGTERM ? "SIGTERM" : "SIGINT");
+HttpResponse ClusterProcess::stop_cluster(const HttpRequest& request) {
+  std::string refusal;
+  loops_.call([&] { refusal = node_.why_cannot_stop_cluster(); });
+  if (refusal.empty() && !lifecycle_.is_serving()) {
+    if (auto answer = forwarder_.forward(request)) return std::move(*answer);
+  } else if (refusal.empty() && !request.query.contains("force")) {
+    refusal = refusal_for_loss("stop");
+  }
+  if (!refusal.empty()) return error_response({409, "refused", refusal});
+  loops_.call([this] { node_.announce_cluster_stop(); });
+  follow_cluster_stop(settings_.cluster->node);
+  return HttpResponse(202);
+}
+
+void ClusterProcess::follow_cluster_stop(const std::string& sender) {
+  lifecycle_.request_exit();
+  on_ports_loop([this, sender] {
+    // A repeated command must not cut the drain short, as a second signal does.
+    if (!has_stop_signal_) shut_down("node " + sender + " stops the cluster");
+  });
+}
+
+void ClusterProcess::shut_down(const std::string& cause) {
+  spdlog::info("{}, shutting down", cause);
   notify_systemd("STOPPING=1");
   lifecycle_.request_exit();
   sockets_.stop();
@@ -435,17 +461,20 @@ std::string ClusterProcess::command(const replication::Command& command) {
   std::string refusal;
   loops_.call([&] { refusal = node_.command(command); });
   if (!refusal.empty() || command.type != replication::Command::Type::kHandover) return refusal;
-  if (Broker* broker = broker_; broker != nullptr && !command.forced) {
-    const auto loss = await_reply<std::string>(
-        broker->loops().control(),
-        [broker](Loop&, const Reply<std::string>& reply) { broker->check_handover(reply); });
-    if (!loss.empty())
-      return loss +
-             ". Wait for the consumers, raise the limit, or run `leveretctl cluster handover "
-             "--force`";
-  }
-  begin_handover(command.name);
-  return "";
+  if (!command.forced) refusal = refusal_for_loss("handover");
+  if (refusal.empty()) begin_handover(command.name);
+  return refusal;
+}
+
+std::string ClusterProcess::refusal_for_loss(const std::string& action) {
+  Broker* broker = broker_;
+  if (broker == nullptr) return "";
+  const auto loss = await_reply<std::string>(
+      broker->loops().control(),
+      [broker](Loop&, const Reply<std::string>& reply) { broker->check_handover(reply); });
+  if (loss.empty()) return "";
+  return loss + ". Wait for the consumers, raise the limit, or run `leveretctl cluster " + action +
+         " --force`";
 }
 
 std::shared_ptr<backup::Snapshot> ClusterProcess::take_snapshot() {

@@ -67,7 +67,8 @@ class ClusterProcess {
   void accept(Service service, std::unique_ptr<Transport> transport);
   void begin_serving();
   void accept_configuration(const config::Configuration& fresh);
-  void shut_down(int signal);
+  // `cause` begins a line of the log.
+  void shut_down(const std::string& cause);
   void drain_own_clients();
   void leave_as_follower();
   void end_after(MonotonicMs delay_ms);
@@ -78,12 +79,16 @@ class ClusterProcess {
   std::string command(const replication::Command& command);
   std::optional<HttpResponse> ask_broker(Service service, const HttpRequest& request);
   HttpResponse drain_follower(const HttpRequest& request);
+  HttpResponse stop_cluster(const HttpRequest& request);
+  // Returns why `leveretctl cluster ACTION` needs --force, or an empty string.
+  std::string refusal_for_loss(const std::string& action);
   // Throws BackupError if the files differ from what the log has written.
   std::shared_ptr<backup::Snapshot> take_snapshot();
 
   // Any thread. Stops the broker for a handover, and returns false if no broker is serving.
   bool begin_handover(const std::string& successor);
   // Any thread.
+  void follow_cluster_stop(const std::string& sender);
   void on_ports_loop(const std::function<void()>& task);
   ProgressWatch::Stall broker_stall() const;
 

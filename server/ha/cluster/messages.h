@@ -89,7 +89,8 @@ struct StatusHeartbeat {
     visit.added(self.guards_space, self.is_full, self.recoveries, self.foreign);
     visit.added(self.readable_format, self.needed_format);
     visit.added(self.uptime_ms, self.is_draining);
-    visit.added(self.log_write_ms, self.known_format, self.wall_ms, self.cluster_time_ms);
+    visit.added(self.log_write_ms, self.known_format, self.wall_ms, self.cluster_time_ms,
+                self.stops_cluster);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -149,6 +150,7 @@ struct StatusHeartbeat {
   std::uint32_t known_format = 0;
   std::uint64_t wall_ms = 0;          // of the sender's machine; 0 before release 0.5.0
   std::uint64_t cluster_time_ms = 0;  // see ClusterClock; 0: the sender does not know it
+  bool stops_cluster = false;         // the operator has asked the sender to stop all nodes
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

@@ -175,6 +175,7 @@ void Node::describe_role(StatusHeartbeat* own) const {
   own->is_eligible = is_eligible();
   own->is_serving = consensus() && leadership_ && leadership_->is_serving();
   own->is_leaving = is_stopping_;
+  own->stops_cluster = stops_cluster_;
   own->is_draining = is_draining_ && own->is_serving;
   if (process_started_at_)
     own->uptime_ms = static_cast<std::uint64_t>(context_.now() - *process_started_at_) + 1;
@@ -194,6 +195,11 @@ bool Node::accept_status(const StatusHeartbeat& heard) {
   if (history_.is_outvoted_after(heard)) refuse_to_run();
   if (context_.hard_state.has_diverged) return false;
   history_.adopt_recoveries(heard);
+  // A node that was started after the command has never heard the sender without this flag.
+  const Peer* before = context_.peers.last_of(heard.self.id);
+  if (heard.stops_cluster && before != nullptr && !before->status.stops_cluster &&
+      (!consensus() || consensus()->members().find(heard.self.id) != nullptr))
+    events_.cluster_stops(heard.self.name);
   if (heard.is_leader && heard.is_serving) note_needed_format(heard.needed_format);
   if (!repair_.catch_up().is_active()) history_.detect_restore(heard);
   if (leadership_ && consensus() && consensus()->is_leader()) {
@@ -386,6 +392,23 @@ void Node::announce_drain() {
   if (!is_suspended_) exchange_.send();
 }
 
+std::string Node::why_cannot_stop_cluster() const {
+  if (is_suspended_ || !consensus()) return "this node is starting or stopping; try again";
+  for (const Member& member : consensus()->members().all) {
+    const Peer* peer = context_.peers.find(member.id);
+    if (peer != nullptr && peer->status.wall_ms == 0) {
+      return "node " + member.name +
+             " runs a release without this command. Stop the leader first, and then the others";
+    }
+  }
+  return "";
+}
+
+void Node::announce_cluster_stop() {
+  stops_cluster_ = true;
+  announce_drain();
+}
+
 void Node::prepare_stop(std::function<void()> ready) {
   stop_waited_ms_ = 0;
   is_stopping_ = true;
@@ -397,12 +420,15 @@ void Node::tick_before_stop() {
   // When all nodes are stopped together, the leader may get its signal a little later.
   constexpr MonotonicMs kSignalSpreadMs = 100;
   constexpr MonotonicMs kPatienceMs = 5000;
+  // After `cluster stop`, no supervisor is about to kill this process.
+  constexpr MonotonicMs kClusterStopPatienceMs = 60'000;
   stop_waited_ms_ += kTickMs;
   const Peer* leader = context_.leader_peer();
   if (leader != nullptr && !leader->status.is_leaving) {
     if (leader->status.is_draining) stop_waited_ms_ = 0;
     const MonotonicMs patience_ms =
-        std::max(kPatienceMs, 2 * context_.settings.election_timeout_ms);
+        std::max(leader->status.stops_cluster ? kClusterStopPatienceMs : kPatienceMs,
+                 2 * context_.settings.election_timeout_ms);
     if (stop_waited_ms_ < (leader->status.is_serving ? kSignalSpreadMs : patience_ms)) return;
   }
   std::exchange(ready_to_stop_, nullptr)();

@@ -44,6 +44,8 @@ class Node {
     // The process must stop its broker and hand over, unless that would drop messages. The event
     // is repeated while its cause lasts.
     std::function<void(const WantedHandover&)> handover_wanted = [](const WantedHandover&) {};
+    // The operator has asked the named node to stop the cluster. The process must shut down.
+    std::function<void(const std::string& name)> cluster_stops = [](const std::string&) {};
   };
 
   // Blocks. `env` must outlive the node.
@@ -73,6 +75,10 @@ class Node {
   void prepare_stop(std::function<void()> ready);
   // Asks stopping followers to stay until this leader has handed over.
   void announce_drain();
+  // Returns why this node cannot stop the others, or an empty string.
+  std::string why_cannot_stop_cluster() const;
+  // Makes the other nodes shut down. The process must then do the same.
+  void announce_cluster_stop();
   // When the process was started. A handover prefers the node that was started last.
   void set_started_at(MonotonicMs time) { process_started_at_ = time; }
   // Ends this node's part in the consensus. done() runs when the files hold every entry that the
@@ -138,6 +144,7 @@ class Node {
   bool is_suspended_ = false;
   bool is_stopping_ = false;
   bool is_draining_ = false;
+  bool stops_cluster_ = false;
   std::uint32_t max_store_format_ = UINT32_MAX;
   std::optional<MonotonicMs> process_started_at_;
   std::function<void()> ready_to_stop_;

@@ -376,6 +376,7 @@ const char* help_text() {
        leveret ping [OPTION...]   check that a running broker serves AMQP; exit code 0 or 1
        leveret cluster status     show the nodes and warm standbys, and their replication lag
        leveret cluster add NODE [ADDRESS] | remove NODE [--yes] | handover [NODE] [--force]
+       leveret cluster stop [--force]
        leveret cluster recover --from-this-node
                                   make this stopped node the only member, after a majority of
                                   the nodes is lost permanently

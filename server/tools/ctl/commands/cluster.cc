@@ -14,8 +14,8 @@ namespace {
 constexpr CommandOption kForceRemovalOption{
     "yes", "", "Remove the node even if the remaining nodes could not survive another failure.",
     'y'};
-constexpr CommandOption kForceHandoverOption{"force", "",
-                                             "Hand over even if that drops transient messages."};
+constexpr CommandOption kForceHandoverOption{
+    "force", "", "Hand over or stop even if that drops transient messages."};
 
 std::optional<JsonFields> find_member(const JsonFields& cluster, const std::string& name) {
   for (const JsonFields& node : cluster.objects("nodes")) {
@@ -108,12 +108,29 @@ void remove_node(const Invocation& call, const std::string& name) {
   if (call.is_verbose()) print_out("Node {} is removed, and can be stopped.\n", printable(name));
 }
 
+void stop_cluster(const Invocation& call) {
+  if (call.has("url"))
+    throw Failure(EX_USAGE, "`cluster stop` works only on the host of a node, without --url.");
+  const JsonFields cluster = call.get("cluster");
+  if (cluster.text("name").empty())
+    throw Failure(EX_USAGE, "This broker is not in a cluster. Run `leveretctl shutdown`.");
+  if (cluster.text("role") == "joining" || cluster.text("role") == "removed")
+    throw Failure(EX_UNAVAILABLE, "This node is not a member. Run the command on a member.");
+  stop_and_wait(call, call.has("force") ? "cluster/stop?force=true" : "cluster/stop");
+  if (call.is_verbose()) print_out("This node has stopped, and has told the others to stop.\n");
+  for (const JsonFields& node : cluster.objects("nodes")) {
+    if (node.text("role") != "copy" && !node.flag("reachable"))
+      print_out("Node {} was not reachable. If it runs, stop it there.\n", cell_text(node, "name"));
+  }
+}
+
 void run_cluster(const Invocation& call) {
   const std::string& action = call.words[1];
   const std::size_t count = call.words.size();
   if (action == "status" && count == 2) return show_cluster(call);
   if (action == "handover" && count <= 3)
     return hand_over_to(call, count == 3 ? call.words[2] : "");
+  if (action == "stop" && count == 2) return stop_cluster(call);
   if (action == "add" && count >= 3) return add_node(call, call.words[2]);
   if (action == "remove" && count == 3) return remove_node(call, call.words[2]);
   if (action == "recover")
@@ -122,7 +139,7 @@ void run_cluster(const Invocation& call) {
                   "Stop this node, then run `leveret cluster recover --from-this-node`");
   throw Failure(EX_USAGE,
                 "Usage: cluster status | add NODE [ADDRESS] | remove NODE [--yes] | handover "
-                "[NODE] [--force]");
+                "[NODE] [--force] | stop [--force]");
 }
 
 void forget_node(const Invocation& call) {
@@ -138,13 +155,14 @@ void set_cluster_name(const Invocation& call) {
 
 CommandGroup cluster_commands() {
   std::vector<Command> commands{
-      {.usage = "cluster status|add|remove|handover [NODE] [ADDRESS]",
-       .summary = "Show or change the members of the cluster",
+      {.usage = "cluster status|add|remove|handover|stop [NODE] [ADDRESS]",
+       .summary = "Show, change or stop the cluster",
        .description =
            "`cluster status` lists the nodes and warm standbys, and how far each is "
            "behind.\n`cluster add NODE [ADDRESS]` adds a node that runs with an empty data "
            "directory. The node fetches the data, and then votes.\n`cluster remove NODE` removes a "
-           "node.\n`cluster handover [NODE]` makes another node the leader.",
+           "node.\n`cluster handover [NODE]` makes another node the leader.\n`cluster stop` stops "
+           "all nodes, and keeps the transient messages.",
        .example = "cluster handover b",
        .options = {kForceRemovalOption, kForceHandoverOption},
        .run = run_cluster},

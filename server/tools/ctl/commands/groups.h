@@ -42,4 +42,7 @@ void run_tail(const Invocation& call);
 void run_top(const Invocation& call);
 void take_backup(const Invocation& call);
 
+// Posts to the path, and waits until the local broker has exited.
+void stop_and_wait(const Invocation& call, std::string_view path);
+
 }  // namespace leveret::ctl

@@ -52,15 +52,7 @@ void await_startup(const Invocation& call) {
 }
 
 void shut_down(const Invocation& call) {
-  call.get("process");
-  try {
-    call.ask("POST", "process/stop");
-  } catch (const Failure& failure) {
-    // The broker may exit before it has sent its answer.
-    if (failure.code != EX_UNAVAILABLE) throw;
-  }
-  wait_with_progress(call, "Waiting for the broker to exit",
-                     [&] { return !probe_broker(call).has_value(); });
+  stop_and_wait(call, "process/stop");
 }
 
 void print_version(const Invocation& call) {
@@ -91,6 +83,18 @@ void enable_feature_flag(const Invocation& call) {
 }
 
 }  // namespace
+
+void stop_and_wait(const Invocation& call, std::string_view path) {
+  call.get("process");
+  try {
+    call.ask("POST", path);
+  } catch (const Failure& failure) {
+    // The broker may exit before it has sent its answer.
+    if (failure.code != EX_UNAVAILABLE) throw;
+  }
+  wait_with_progress(call, "Waiting for the broker to exit",
+                     [&] { return !probe_broker(call).has_value(); });
+}
 
 CommandGroup node_commands() {
   std::vector<Command> commands{
