@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 
 #include "server/runtime/process/log_area.h"
 
@@ -45,16 +46,23 @@ void ClusterClock::copy_from_peers() {
   if (leader != nullptr && leader->status.wall_ms == 0) node_.time_offset_ms.reset();
 }
 
-void ClusterClock::begin_leading() {
+bool ClusterClock::prepare_to_lead() {
+  constexpr std::int64_t kMarginMs = 60'000;
+  const Members& members = node_.consensus->members();
   copy_from_peers();
-  if (node_.time_offset_ms) return;
-  if (node_.consensus->members().voters() == 1) return continue_own_time();
+  if (!node_.time_offset_ms && members.voters() == 1) continue_own_time();
+  if (node_.time_offset_ms) return true;
+  const auto heard = std::ranges::count_if(members.all, [this](const Member& it) {
+    return it.votes && node_.peers.find(it.id) != nullptr;
+  });
+  if (std::cmp_less(heard + 1, majority_of(members.voters()))) return false;
   // Between clocks that disagree, the earlier one expires nothing too soon. But a clock that is
-  // behind the last election is wrong.
+  // well behind the last election is wrong.
   const std::vector<std::int64_t> all = readings();
-  const auto earliest =
-      std::ranges::lower_bound(all, static_cast<std::int64_t>(node_.hard_state.cluster_time_ms));
+  const auto earliest = std::ranges::lower_bound(
+      all, static_cast<std::int64_t>(node_.hard_state.cluster_time_ms) - kMarginMs);
   set(nearest_to_majority(earliest == all.end() ? all.back() : *earliest), now_ms());
+  return true;
 }
 
 void ClusterClock::tick(bool is_serving) {

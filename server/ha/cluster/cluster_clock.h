@@ -25,13 +25,14 @@ class ClusterClock final : public Clock {
 
   MonotonicMs now_ms() const override { return own_.now_ms(); }
   std::int64_t now_us() const override { return own_.now_us(); }
-  // REQUIRES: begin_leading() has run.
+  // REQUIRES: prepare_to_lead() has succeeded.
   std::int64_t wall_ms() const override;
 
   // For a founder with a single broker's data, whose times come from this machine's clock.
   void continue_own_time() { set(own_.wall_ms() - lead_.stored_ms(), now_ms()); }
-  // Chooses a time if no running node knows it. REQUIRES: the node has a Consensus.
-  void begin_leading();
+  // Chooses a time if no running node knows it. Returns false until a majority has sent its status.
+  // REQUIRES: the node has a Consensus.
+  bool prepare_to_lead();
   // `is_serving`: this node runs the broker.
   void tick(bool is_serving);
 

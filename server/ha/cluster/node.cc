@@ -292,7 +292,7 @@ void Node::on_change() {
   if (consensus()->is_leader() && is_eligible() && replica().applied().log_id.term == term &&
       !yields_for_space()) {
     if (checked_term_ == term) {
-      begin_leadership();
+      if (clock_.prepare_to_lead()) begin_leadership();
     } else if (checking_term_ != term) {
       checking_term_ = term;
       context_.replica.check_files([this, term] { checked_term_ = term; });
@@ -327,7 +327,6 @@ void Node::begin_leadership() {
   const auto announce = [this] {
     if (!is_suspended_) exchange_.send();
   };
-  clock_.begin_leading();
   leadership_.emplace(context_, Leadership::Callbacks{
                                     .changed = [this] { on_change(); },
                                     .serving_changed = announce,
