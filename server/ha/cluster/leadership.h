@@ -46,6 +46,8 @@ class Leadership {
   const std::shared_ptr<ClusterDisk>& disk() const { return disk_; }
   bool is_serving() const { return is_serving_; }
   bool has_ended() const { return has_ended_; }
+  // True while no other entry may be proposed.
+  bool is_within_batch() const { return !unproposed_.empty(); }
 
   // Has no effect once the leadership is ending.
   void set_serving(bool serving);

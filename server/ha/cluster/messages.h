@@ -90,7 +90,7 @@ struct StatusHeartbeat {
     visit.added(self.readable_format, self.needed_format);
     visit.added(self.uptime_ms, self.is_draining);
     visit.added(self.log_write_ms, self.known_format, self.wall_ms, self.cluster_time_ms,
-                self.stops_cluster);
+                self.stops_cluster, self.consistent_from);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -151,6 +151,8 @@ struct StatusHeartbeat {
   std::uint64_t wall_ms = 0;          // of the sender's machine; 0 before release 0.5.0
   std::uint64_t cluster_time_ms = 0;  // see ClusterClock; 0: the sender does not know it
   bool stops_cluster = false;         // the operator has asked the sender to stop all nodes
+  // The snapshot of the sender, or of one of its standbys, needs the entries up to this index.
+  std::uint64_t consistent_from = 0;
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

@@ -183,6 +183,7 @@ void Node::describe_role(StatusHeartbeat* own) const {
   own->is_full = is_full();
   own->needs_after =
       catch_up.snapshot_index().value_or(consensus() ? consensus()->state().commit : UINT64_MAX);
+  own->consistent_from = consistent_from();
   own->diverged = history_.diverged_incarnations();
   own->store_format = context_.store_format;
   own->known_format = context_.known_format;
@@ -339,16 +340,29 @@ void Node::begin_leadership() {
   events_.elected(leadership_->disk());
 }
 
-void Node::tick_as_leader() {
-  if (leadership_) leadership_->advance(/*proposes_all=*/true);
-  if (!consensus()->may_propose()) return;
+std::uint64_t Node::consistent_from() const {
+  return std::max(replica().applied().consistent_from, standbys_.tracker().consistent_from());
+}
+
+// The source of a snapshot may have had entries that were never committed. The files count as
+// consistent only at that index, which an idle broker would never write.
+void Node::pad_log() {
+  constexpr std::uint64_t kEntriesPerTickMax = 1000;
+  std::uint64_t wanted = consistent_from();
+  for (const Peer* peer : context_.peers.all())
+    wanted = std::max(wanted, peer->status.consistent_from);
   const replication::EntryLog& log = replica().log();
-  // The source of a snapshot may have had entries that were never committed. The files count as
-  // consistent only at that index, which no broker would ever write.
-  while (!leadership_ && log.last().index < replica().applied().consistent_from) {
+  wanted = std::min(wanted, log.last().index + kEntriesPerTickMax);
+  while (log.last().index < wanted) {
     context_.consensus->propose(
         {{}, replication::Entry::Type::kBatch, replication::make_payload("")});
   }
+}
+
+void Node::tick_as_leader() {
+  if (leadership_) leadership_->advance(/*proposes_all=*/true);
+  if (!consensus()->may_propose()) return;
+  if (!leadership_ || !leadership_->is_within_batch()) pad_log();
   const Member* successor = find_successor(context_, "");
   const bool disk_hangs = successor != nullptr && disk_hangs_beside(context_, *successor);
   if (!leadership_) {

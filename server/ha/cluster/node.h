@@ -127,6 +127,9 @@ class Node {
   void on_change();
   void log_changes();
   void begin_leadership();
+  // See StatusHeartbeat.
+  std::uint64_t consistent_from() const;
+  void pad_log();
   void tick_as_leader();
   void tick_before_stop();
 

@@ -91,15 +91,16 @@ struct Pull {
   static void fields(auto& self, auto& visit) {
     visit(self.name, self.cluster_id, self.after, self.fetches_files);
     visit.added(self.store_format);
-    visit.added(self.wall_ms);
+    visit.added(self.wall_ms, self.consistent_from);
   }
 
   std::string name;  // the standby's name in logs and in the status
   std::uint64_t cluster_id = 0;
   LogId after;
   bool fetches_files = false;
-  std::uint32_t store_format = 1;  // the newest format of the store that the standby reads
-  std::uint64_t wall_ms = 0;       // of the standby's machine; 0 before release 0.5.0
+  std::uint32_t store_format = 1;     // the newest format of the store that the standby reads
+  std::uint64_t wall_ms = 0;          // of the standby's machine; 0 before release 0.5.0
+  std::uint64_t consistent_from = 0;  // its snapshot needs the entries up to this index
 };
 
 struct Pulled {

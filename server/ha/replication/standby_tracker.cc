@@ -31,6 +31,7 @@ void StandbyTracker::note(const std::string& route, const Pull& pull, const Pull
   }
   standby.route = route;
   standby.last_index = pull.after.index;
+  standby.consistent_from = answer.needs_snapshot ? 0 : pull.consistent_from;
   standby.bytes_behind = answer.bytes_left;
   standby.fetches_files = pull.fetches_files || answer.needs_snapshot;
   standby.heard_at = now;
@@ -47,6 +48,15 @@ std::uint64_t StandbyTracker::retain_after() const {
       least = std::min(least, standby.last_index);
   }
   return least;
+}
+
+std::uint64_t StandbyTracker::consistent_from() const {
+  std::uint64_t most = 0;
+  for (const auto& [name, standby] : standbys_) {
+    if (clock_.now_ms() - standby.heard_at < kStandbySilentMs)
+      most = std::max(most, standby.consistent_from);
+  }
+  return most;
 }
 
 std::uint32_t StandbyTracker::store_format() const {

@@ -23,6 +23,8 @@ class StandbyTracker {
   void note(const std::string& route, const Pull& pull, const Pulled& answer);
   // The lowest index after which a reachable standby needs the log. UINT64_MAX if there is none.
   std::uint64_t retain_after() const;
+  // The highest Pull::consistent_from of the reachable standbys.
+  std::uint64_t consistent_from() const;
   // The newest format of the store that this process and all listed standbys read.
   std::uint32_t known_format() const;
   // The same, but it is the first format while more standbys may be about to connect.
@@ -36,6 +38,7 @@ class StandbyTracker {
   struct Standby {
     std::string route;
     std::uint64_t last_index = 0;
+    std::uint64_t consistent_from = 0;
     std::uint64_t bytes_behind = 0;
     bool fetches_files = false;
     std::uint32_t store_format = 1;

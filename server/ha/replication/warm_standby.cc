@@ -54,9 +54,10 @@ void WarmStandby::pull() {
   if (!has_log() || replica_.is_congested()) return;
   pull_at_ = env_.clock.now_ms() + kPullAgainMs;
   const Checkpoint& copied = needs_snapshot_ ? fetch_->checkpoint() : replica_.applied();
-  env_.send(source_, encode(Pull{name_, copied.cluster_id, replica_.log().last(), needs_snapshot_,
-                                 queue::store::kFormatVersion,
-                                 static_cast<std::uint64_t>(env_.clock.wall_ms())}));
+  env_.send(source_,
+            encode(Pull{name_, copied.cluster_id, replica_.log().last(), needs_snapshot_,
+                        queue::store::kFormatVersion,
+                        static_cast<std::uint64_t>(env_.clock.wall_ms()), copied.consistent_from}));
 }
 
 void WarmStandby::receive(std::string_view message) {
