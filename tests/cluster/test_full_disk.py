@@ -9,6 +9,8 @@ from nodes import await_same_files, connect, eventually, publish, read
 from bulk import BulkConnection, Publish  # isort: skip
 from disks import NotPossible, Tmpfs
 
+READY = "/health/serving?or_founding=true"
+
 
 @pytest.fixture
 def on_small_disks(unstarted):
@@ -17,7 +19,8 @@ def on_small_disks(unstarted):
         for node, size in zip(unstarted.nodes, (200, 150, 150), strict=True):
             disks.append(Tmpfs(node.directory, f"size={size}m"))
             node.data = disks[-1].data
-        yield unstarted.configure("limits: {paging_budget: 4MiB, disk_free_limit: 20MB}").start()
+        yield unstarted.configure("limits: {paging_budget: 4MiB, disk_free_limit: 20MB}",
+                                  section=", handover_limit: 0").start()
     except NotPossible as reason:
         pytest.skip(str(reason))
     finally:
@@ -68,11 +71,15 @@ def test_a_commit_needs_space_in_the_log_and_in_the_journal(on_small_disks):
     assert read(leader, "q") == [1, 2]
 
 
-def test_the_alarm_names_the_node_whose_disk_is_full(on_small_disks):
+def test_the_alarm_names_the_full_node_and_a_full_leader_hands_over(on_small_disks):
     leader, (follower, other) = on_small_disks.leader(), on_small_disks.followers()
+    # A handover would drop this message, so the leader stays.
+    channel = connect(leader.address).channel()
+    channel.publish("", channel.queue("transient"), "body")
+    channel.await_ready("transient", 1)
     for full in (follower, leader):
         name, filler = f"rabbit@{full.name}", full.data / "filler"
-        fill_up_to(filler, 25_000_000)
+        fill_up_to(filler, 15_000_000)
         leader.wait_log(f"MB free on node {full.name}, limit 20 MB" if full is leader else f"alarm on node {full.name}")
         assert other.ctl("check_alarms", code=69).splitlines()[1:] == [f"Free disk space alarm on node {name}"]
         assert [(it["name"], it["trouble"]) for it in other.api("alarms")] == [(name, "disk")]
@@ -83,7 +90,31 @@ def test_the_alarm_names_the_node_whose_disk_is_full(on_small_disks):
             follower.wait_log("too full to follow")
             publish(leader, "q", range(20), size=200_000)
             assert name in other.ctl("check_alarms", code=69)
+            assert [node.http("metrics", READY)[0] for node in (leader, follower, other)] == [200, 503, 200]
+            assert follower.http("metrics", "/health/serving")[0] == 200
+        else:
+            leader.wait_log("keeps leading in spite of its disk alarm")
+            assert leader.http("metrics", READY)[0] == 200
+            assert channel.get("transient")
+            publish(on_small_disks.leader(without=leader), "q", [20])
+            on_small_disks.settle()
         filler.unlink()
         eventually(lambda: not other.api("alarms"))
     assert f"free on node {other.name}" not in leader.output()
     await_same_files(*on_small_disks.nodes)
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_purge_frees_disks_that_another_program_has_filled(on_small_disks, restarts):
+    nodes = on_small_disks.nodes
+    publish(on_small_disks.leader(), "q", range(80), size=500_000)
+    await_same_files(*nodes)
+    for node in nodes:
+        node.kill() if restarts else node.freeze()
+    for node in nodes:
+        fill_up_to(node.data / "filler", 0)
+    for node in nodes:
+        node.start() if restarts else node.thaw()
+    eventually(lambda: "Error" not in on_small_disks.leader().ctl("purge_queue", "q", code=None))
+    eventually(lambda: all(shutil.disk_usage(node.data).free > 25_000_000 for node in nodes), "free space")
+    assert not any("[critical]" in node.output() for node in nodes)

@@ -4,7 +4,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from nodes import PATIENCE, await_service, connect, publish, read
+from nodes import PATIENCE, await_service, connect, eventually, publish, read
 
 from amqp_wire import ClosedByBroker
 
@@ -91,6 +91,27 @@ def test_the_former_leader_refuses_no_connection(steady):
             socket.create_connection(leader.address, PATIENCE).close()
             time.sleep(0.005)
     assert handover.result() and steady.leader() is not leader
+
+
+def test_cluster_stop_keeps_transient_messages_and_needs_no_leader(steady):
+    leader, follower = steady.leader(), steady.followers()[0]
+    channel = connect(leader.address).channel()
+    channel.publish("", channel.queue("q"), "transient")
+    channel.await_ready("q", 1)
+    assert leader.http("management", "/api/cluster/stop", "POST")[0] in (404, 405)
+    steady.configure(section=", handover_limit: 0")
+    leader.ctl("reload")
+    assert "cluster stop --force" in follower.ctl("cluster", "stop", code=65)
+    steady.configure()
+    leader.ctl("reload")
+    follower.ctl("cluster", "stop")
+    assert [node.process.wait(PATIENCE) for node in steady.nodes] == [0, 0, 0]
+
+    follower.start()
+    eventually(lambda: follower.status().get("term"))
+    assert f"Node {leader.name} was not reachable" in follower.ctl("cluster", "stop")
+    assert follower.process.wait(PATIENCE) == 0
+    assert connect(steady.start().leader().address).channel().bodies("q") == ["transient"]
 
 
 @pytest.mark.parametrize("which", [0, 1])

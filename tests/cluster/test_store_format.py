@@ -39,6 +39,7 @@ def test_a_new_leader_reads_shared_bodies(unstarted):
     leader, follower = cluster.leader(), cluster.followers()[0]
     eventually(lambda: page_a_fan_out(leader) == 2)
     await_same_files(*cluster.nodes)
+    follower.wait_log("the store format is 2")
     leader.run("cluster", "handover", follower.name)
     cluster.settle()
     assert connect(follower.address).channel().bodies("kept") == [BODY] * COUNT
@@ -59,6 +60,14 @@ def test_a_source_shares_bodies_only_when_it_knows_its_standby(daemon):
     assert connect(standby.address).channel().bodies("kept") == [BODY] * COUNT
     with Client(standby.address) as client:
         assert bare(client.receiver("/queues/purged", 1).receive().raw) == bare(AMQP10_MESSAGE)
+
+
+def test_max_store_format_holds_the_format_until_a_reload_removes_it(daemon):
+    broker = daemon("single").configure(f"max_store_format: current\n{PAGES}").start().wait_log("startup complete")
+    eventually(lambda: page_a_fan_out(broker))
+    assert page_a_fan_out(broker) == broker.status()["store_format"] == 1 and "store format is 1" in broker.output()
+    broker.configure(PAGES).ctl("reload")
+    eventually(lambda: (page_a_fan_out(broker) or 1) > 1 and broker.status()["store_format"] > 1)
 
 
 def test_a_source_without_a_standby_takes_amqp10_messages(daemon):
