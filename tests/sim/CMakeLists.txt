@@ -21,7 +21,8 @@ simulation(test_sim Simulation.OfTheStoreLosesNothing sim_test.cc simulation.cc 
 if(LEVERET_CLUSTER)
   simulation(test_cluster_sim Simulation.OfAClusterLosesNothing
              cluster/brokers.cc cluster/catch_up_test.cc cluster/cluster_test.cc cluster/election_test.cc
-             cluster/machine.cc cluster/maintenance_test.cc cluster/restore_test.cc
+             cluster/healing_test.cc cluster/machine.cc cluster/maintenance_test.cc cluster/network.cc
+             cluster/restore_test.cc
              cluster/tampering.cc cluster/world.cc)
   target_link_libraries(test_cluster_sim PRIVATE leveret_cluster)
 endif()

@@ -265,7 +265,7 @@ void Workload::check_disk_is_released(Disk& disk) {
   const auto names = disk.list();
   for (const std::string& text : *names) {
     if (text == Reserve::kFileName || text == kFormatFileName || text.starts_with("replica.") ||
-        text.starts_with("extra."))
+        text.starts_with("extra.") || text == "clock-lead")
       continue;
     const auto name = FileName::parse(text);
     if (!name) {

@@ -12,10 +12,10 @@ TEST(Simulation, OfAClusterLosesNothing) {
   run_seeds("LEVERET_SIM_CLUSTER_SEEDS", 1000,
             [&tally](std::uint64_t seed) { World(seed).run(&tally); });
   std::printf(
-      "%lu faults, %lu takeovers, %lu changes of members, %lu repairs, %lu discards, %lu messages "
-      "confirmed\n",
+      "%lu faults, %lu takeovers, %lu changes of members, %lu repairs, %lu discards, %lu runs with "
+      "refused connections, %lu messages confirmed\n",
       tally.faults, tally.takeovers, tally.changes_of_members, tally.differences, tally.discards,
-      tally.confirmed);
+      tally.refusals, tally.confirmed);
   EXPECT_GT(tally.takeovers, 0U);
 }
 

@@ -31,11 +31,7 @@ struct IdleCluster {
   bool run_until(MonotonicMs limit_ms, const std::function<bool()>& condition) {
     for (const MonotonicMs end = clock.now_ms() + limit_ms; clock.now_ms() < end;) {
       clock.advance(cluster::Node::kTickMs);
-      while (const auto packet = network.next_due()) {
-        for (Machine& machine : machines) {
-          if (packet->to == machine.address()) machine.receive(*packet);
-        }
-      }
+      network.deliver(machines);
       for (Machine& machine : machines) machine.work(/*ticks=*/true);
       if (condition()) return true;
     }

@@ -18,14 +18,15 @@ Machine::Machine(const Shared& shared, config::ClusterSettings own, std::string 
 void Machine::start() {
   trace("%ld: %s starts", shared_.clock.now_ms(), name().c_str());
   shared_.network.forget_from(address());
+  shared_.network.close_connections_of(*this);
   process_ = std::make_unique<Process>();
   Process& own = *process_;
   own.env.emplace(replication::Environment{
-      *disk, shared_.clock, own.log, own.apply, own.sync, own.read, shared_.sizes,
+      *disk, clock_, own.log, own.apply, own.sync, own.read, shared_.sizes,
       [&own](std::function<void()> task) { own.tasks.push_back(std::move(task)); },
       [this] { return shared_.random(); },
       [this, from = address()](const std::string& to, const std::string& message) {
-        shared_.network.send({from, to, message});
+        shared_.network.send({from, to, message, this});
       },
       [](const std::string& what) { throw replication::ReplicaError(what); }});
   if (!source_.empty()) {
@@ -52,7 +53,7 @@ void Machine::start() {
 void Machine::receive(Network::Packet packet) {
   if (!process_) return;
   process_->tasks.emplace_back([&own = *process_, packet = std::move(packet)] {
-    if (own.node) own.node->receive(packet.from, packet.message);
+    if (own.node) own.node->receive(route(packet.sender->name(), packet.from), packet.message);
     if (own.standby) own.standby->receive(packet.message);
   });
 }
@@ -82,9 +83,21 @@ void Machine::run(bool ticks) {
     for (; !own.tasks.empty(); own.tasks.pop_front()) own.tasks.front()();
     if (shared_.clock.now_ms() < disk_hangs_until) return;
     for (ManualWorker* worker : {&own.log, &own.apply, &own.sync, &own.read}) {
-      if (!worker->idle() && chance(shared_.random, disk_speed)) worker->run_one();
+      if (worker->idle() || !chance(shared_.random, disk_speed)) continue;
+      if (worker == &own.log && is_syncing(&own.log_synced_at)) continue;
+      if (worker == &own.sync && is_syncing(&own.checkpoint_synced_at)) continue;
+      worker->run_one();
     }
   }
+}
+
+bool Machine::is_syncing(MonotonicMs* until) const {
+  if (sync_ms == 0) return false;
+  const MonotonicMs now = shared_.clock.now_ms();
+  if (*until == 0) *until = now + sync_ms * static_cast<MonotonicMs>(1 + below(shared_.random, 3));
+  if (now < *until) return true;
+  *until = 0;
+  return false;
 }
 
 void Machine::on_failure(const std::string& what) {

@@ -32,6 +32,11 @@ class Machine {
   // `source` is the source's address for a warm standby, and empty for a node.
   Machine(const Shared& shared, config::ClusterSettings own, std::string source = "");
 
+  // What the receiver of a packet answers to.
+  static std::string route(const std::string& name, const std::string& address) {
+    return "(" + name + "@" + address;
+  }
+
   const std::string& name() const { return settings.node; }
   std::string address() const { return settings.nodes.at(name()).text(); }
   // Returns null if the process is not running, or is a standby.
@@ -47,6 +52,9 @@ class Machine {
 
   config::ClusterSettings settings;  // the next start reads them
   std::unique_ptr<queue::store::FakeDisk> disk;
+  std::string ip = settings.nodes.at(name()).host;
+  std::int64_t clock_skew_ms = 0;
+  MonotonicMs sync_ms = 0;  // a write of the log or of a checkpoint takes one to three syncs
   MonotonicMs frozen_until = 0;
   MonotonicMs disk_hangs_until = 0;
   unsigned disk_speed = 100;  // the chance of each worker to do a job in a step
@@ -57,7 +65,17 @@ class Machine {
   int refusals = 0;  // how often the node has refused to run because it is superseded
 
  private:
+  struct SkewedClock final : Clock {
+    explicit SkewedClock(const Machine& owner) : machine(owner) {}
+    MonotonicMs now_ms() const override { return machine.shared_.clock.now_ms(); }
+    std::int64_t wall_ms() const override {
+      return machine.shared_.clock.wall_ms() + machine.clock_skew_ms;
+    }
+
+    const Machine& machine;
+  };
   struct Process {
+    MonotonicMs log_synced_at = 0, checkpoint_synced_at = 0;  // 0: no job has begun
     ManualWorker log, apply, sync, read;
     std::deque<std::function<void()>> tasks;
     std::optional<replication::Environment> env;
@@ -68,10 +86,12 @@ class Machine {
 
   void start();
   void run(bool ticks);
+  bool is_syncing(MonotonicMs* until) const;
   void on_failure(const std::string& what);
 
   const Shared& shared_;
   const std::string source_;
+  const SkewedClock clock_{*this};
   std::unique_ptr<Process> process_;
   MonotonicMs starts_at_ = 0;
 };

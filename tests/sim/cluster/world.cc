@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdlib>
 
 #include "server/ha/replication/mirrored_file.h"
 #include "tests/sim/inspect.h"
@@ -87,7 +88,8 @@ void World::run(Tally* tally) {
             tally->faults + faults_,
             tally->changes_of_members + changes_of_members_,
             tally->differences + (has_found_difference_ ? 1 : 0),
-            tally->discards + (has_discarded_ ? 1 : 0)};
+            tally->discards + (has_discarded_ ? 1 : 0),
+            tally->refusals + (network_.refusals > 0 ? 1 : 0)};
 }
 
 void World::run_until_equal() {
@@ -106,16 +108,11 @@ void World::step() {
   if (now >= cuts_end_at_) network_.cuts.clear();
   if (!healed_ && below(steps_a_fault_) == 0) inject_fault();
   if (below(150) == 0) operate();
-  while (auto packet = network_.next_due()) {
-    for (Machine& machine : machines_) {
-      if (!packet->to.starts_with(machine.name())) continue;
-      // The standby finds its source at any port.
-      if (packet->from.starts_with("copy") || packet->to == machine.address())
-        machine.receive(*packet);
-    }
-  }
+  network_.deliver(machines_);
   for (Machine& machine : machines_) machine.work(/*ticks=*/now % cluster::Node::kTickMs == 0);
   check_logs();
+  if (time_error_ms() > replication::kClockToleranceMs)
+    throw std::logic_error("the broker follows a fast clock, and would expire messages early");
   if (healed_ || chance(50)) brokers_.work(/*drains=*/healed_);
 }
 
@@ -128,7 +125,7 @@ void World::inject_fault() {
   ++faults_;
   Machine& machine = any_machine();
   const MonotonicMs now = clock_.now_ms();
-  const std::uint64_t kind = below(32);
+  const std::uint64_t kind = below(36);
   trace("%ld: fault %lu of %s", now, kind, machine.name().c_str());
   if (kind < 3) {
     machine.kill(some_ms(2000));
@@ -158,6 +155,10 @@ void World::inject_fault() {
     for (Machine& each : machines_) move(each);
   } else if (kind < 30) {
     limit_disk(machine);
+  } else if (kind < 32) {
+    swap_addresses(machine, any_machine());
+  } else if (kind < 34) {
+    skew_clock(machine);
   } else if (&machine != &machines_.front() && may_lose_data_) {
     rot(machine);
   }
@@ -185,6 +186,25 @@ void World::move(Machine& machine) {
   trace("%s moves to %s", machine.name().c_str(), address.text().c_str());
   settings_.nodes[machine.name()] = address;
   for (Machine& each : machines_) each.settings.nodes[machine.name()] = address;
+}
+
+// Both keep their names, which may follow only after the nodes have started.
+void World::swap_addresses(Machine& one, Machine& other) {
+  std::swap(one.ip, other.ip);
+  for (Machine* machine : {&one, &other}) {
+    machine->kill(some_ms(1000));
+    network_.change_name(machine->name(), machine->ip, clock_.now_ms() + some_ms(3000));
+  }
+}
+
+void World::skew_clock(Machine& machine) {
+  if (skewed_ == nullptr) skewed_ = &machine;
+  skewed_->clock_skew_ms = (some_ms(3) - 1) * some_ms(chance(50) ? 10'000 : 10'000'000);
+}
+
+std::int64_t World::time_error_ms() const {
+  if (members() == nullptr) return 0;
+  return brokers_.leader()->node()->broker_clock().wall_ms() - clock_.wall_ms();
 }
 
 // The node misses some changes, and then has little more space than its old files take.
@@ -304,9 +324,13 @@ void World::heal() {
   healed_ = true;
   cuts_end_at_ = 0;
   network_.loss_percent = 0;
+  const bool has_slow_disks = chance(15);
+  // The cluster must then elect a leader on those disks.
+  if (has_slow_disks && brokers_.leader() != nullptr) brokers_.leader()->kill(some_ms(2000));
   for (Machine& machine : machines_) {
     machine.frozen_until = machine.disk_hangs_until = 0;
     machine.disk_speed = 100;
+    if (has_slow_disks && chance(80)) machine.sync_ms = 50 + some_ms(250);
     machine.disk->crash_after(0);
     machine.disk->clear_faults();
     machine.disk->set_capacity(std::uint64_t{1} << 40);
@@ -371,6 +395,7 @@ void World::check_standby_is_usable() {
 std::string World::difference() {
   if (members() == nullptr) return "there is no leader";
   if (members()->voters() < members()->all.size()) return "a learner does not get to vote";
+  if (std::abs(time_error_ms()) > 2 * replication::kClockToleranceMs) return "the time is wrong";
   auto wanted = files_of(*brokers_.leader()->disk);
   // Waiting for the audit is slow, so most runs ignore corruption that no broker has found.
   const std::string ignored = awaits_audit_ ? "" : rotten_file_;

@@ -20,6 +20,7 @@ class World {
     std::uint64_t confirmed = 0, takeovers = 0, faults = 0, changes_of_members = 0;
     std::uint64_t differences = 0;  // runs in which a node has found that its files differ
     std::uint64_t discards = 0;     // runs in which a node has deleted its files to make room
+    std::uint64_t refusals = 0;     // runs in which a connection has reached another node
   };
 
   explicit World(std::uint64_t seed);
@@ -32,6 +33,8 @@ class World {
   void inject_fault();
   void cut_network(const Machine& machine);
   void move(Machine& machine);
+  void swap_addresses(Machine& one, Machine& other);
+  void skew_clock(Machine& machine);
   void limit_disk(Machine& machine);
   void rot(Machine& machine);
   void tamper_with_files();
@@ -40,6 +43,8 @@ class World {
   void operate();
   void heal();
   void check_logs();
+  // How far the time of the running broker is ahead of the true time.
+  std::int64_t time_error_ms() const;
   void check_standby_is_usable();
   // Returns an empty string if all members and the standby have the leader's files.
   std::string difference();
@@ -71,6 +76,7 @@ class World {
   bool has_tampered_ = false;
   bool has_found_difference_ = false;
   bool has_discarded_ = false;
+  Machine* skewed_ = nullptr;  // the one machine whose clock may be wrong
   Machine* wiped_ = nullptr;
   std::uint64_t wiped_id_ = 0;
   bool standby_was_usable_ = false;
