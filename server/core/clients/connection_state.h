@@ -9,6 +9,7 @@
 
 #include "exchange/binding.h"
 #include "protocol/base/ids.h"
+#include "server/core/counters/channel_counts.h"
 #include "server/core/counters/counts.h"
 #include "server/core/queues/delivery/consumer.h"
 #include "server/runtime/net/peer.h"
@@ -62,6 +63,8 @@ struct ChannelState {
   std::uint32_t generation = 0;
   MonotonicMs created_at = 0;
   Counts counts;
+  std::vector<NamedCounts> by_exchange;
+  std::vector<NamedCounts> by_queue;
   bool confirms = false;
   bool transactional = false;
   std::uint16_t prefetch = 0;

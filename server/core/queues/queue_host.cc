@@ -102,6 +102,14 @@ QueueState QueueHost::report(bool with_details) {
                  core_.storage().offloaded_count() * queue::kUnackedEntryBytes;
   state.selection = core_.selection_counts();
   if (state.selection) state.memory += state.selection->memory;
+  if (stream_) {
+    state.consumer_capacity = 1;
+  } else if (state.depth.consumers > 0) {
+    // More consumers would not help a message that waits for its retry, its group or a rule.
+    const bool ignores_waits = state.selection && core_.has_ready() &&
+                               (core_.consumers().any_ready() || !core_.has_backlog());
+    state.consumer_capacity = statistics_.capacity().measure(loop_.now(), ignores_waits);
+  }
   // Totals need the segments of a stream, and the report of a queue with groups logs warnings.
   if (!with_details && !stream_ && !state.selection) return state;
   state.balance = core_.departures().balance();
@@ -488,6 +496,8 @@ void QueueHost::execute(queue::Effects& effects) {
     }
   }
   effects.clear();
+  if (core_.has_ready() != statistics_.capacity().is_waiting())
+    statistics_.capacity().toggle(loop_.now());
   if (reports_change_) [[unlikely]] {
     reports_change_ = false;
     queues_of(loop_).vhost_bytes().note_changed(id());

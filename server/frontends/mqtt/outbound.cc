@@ -183,7 +183,7 @@ void Outbound::on_ack(wire::PacketType type, const wire::Ack& ack) {
   const bool is_puback = type == wire::PacketType::kPuback;
   if (entry == nullptr || entry->step != (is_puback ? Step::kAwaitsPuback : Step::kAwaitsPubcomp))
     return;
-  if (is_puback && entry->tag != 0) connection_.channel().unacked().take(entry->tag, &finished_);
+  if (is_puback && entry->tag != 0) take_acked(entry->tag);
   ++connection_.channel().counts()[Count::kAck];
   finish(ack.id);
   connection_.note_settlement(in_flight_.active());
@@ -199,8 +199,14 @@ void Outbound::on_pubrec(const wire::Ack& ack) {
   }
   // If PUBLISH is still to be repeated, a PUBREL would make the client take it for a new message.
   if (entry->step != Step::kAwaitsPubrec) return;
-  if (entry->tag != 0) connection_.channel().unacked().take(entry->tag, &finished_);
+  if (entry->tag != 0) take_acked(entry->tag);
   is_failure(ack.reason) ? finish(ack.id) : begin_release(ack.id);
+}
+
+void Outbound::take_acked(std::uint64_t tag) {
+  ClientConsumers& channel = connection_.channel();
+  if (channel.unacked().take(tag, &finished_))
+    channel.counts_by_queue().count(finished_.back().queue, Count::kAck);
 }
 
 void Outbound::begin_release(std::uint16_t packet_id) {

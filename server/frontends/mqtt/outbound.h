@@ -82,6 +82,7 @@ class Outbound {
   std::uint64_t need_sync();
   PermissionRetry await_permission();
   void on_pubrec(const protocol::mqtt::Ack& ack);
+  void take_acked(std::uint64_t tag);
   // PUBREL follows the next sync.
   void begin_release(std::uint16_t packet_id);
   // Forgets the packet id, and removes its marker and its copy.

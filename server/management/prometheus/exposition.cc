@@ -1,6 +1,7 @@
 #include "server/management/prometheus/exposition.h"
 
 #include <algorithm>
+#include <cmath>
 #include <fmt/format.h>
 
 #include "protocol/utf8.h"
@@ -33,6 +34,10 @@ void Exposition::sample(std::string_view labels, double value, std::string_view 
     text_ += '}';
   }
   text_ += ' ';
+  if (std::isnan(value)) {
+    text_ += "NaN\n";
+    return;
+  }
   constexpr double kExactBelow = 1e15;
   const auto whole = static_cast<std::int64_t>(std::min(value, kExactBelow));
   if (static_cast<double>(whole) == value) {

@@ -1,5 +1,6 @@
 #include "server/management/prometheus/objects.h"
 
+#include <cmath>
 #include <cstddef>
 #include <fmt/format.h>
 #include <functional>
@@ -99,10 +100,13 @@ void write_queue_sizes(Objects<QueueState>& all) {
             [](auto& it) { return it.depth.unacked_bytes; });
   if (all.sums()) return;
   for (const char* name : {"queue_consumer_capacity", "queue_consumer_utilisation"})
-    all.write(name, "1 if a consumer can take a delivery",
-              [](auto& it) { return it.could_deliver; });
+    all.write(name, "Share of the recent time in which no message waited for a consumer",
+              [](auto& it) { return it.consumer_capacity; });
+  // With 0 for a missing timestamp, an alert on the age would fire for every empty queue.
   all.write("queue_head_message_timestamp", "Timestamp property of the first message",
-            [](auto& it) { return it.head_timestamp.value_or(0); });
+            [](auto& it) {
+              return it.head_timestamp ? static_cast<double>(*it.head_timestamp) : std::nan("");
+            });
   all.write("leveret_queue_head_message_age_seconds", "How long the first message has waited",
             [](auto& it) { return static_cast<double>(it.head_age_ms.value_or(0)) / 1000; });
 }
@@ -305,17 +309,18 @@ void write_connection_metrics(Exposition& out, const std::vector<ConnectionState
                               const ClientSums& sums, const SinceStart& total) {
   Objects<ConnectionState> all(out);
   Objects<ChannelState> channels(out);
-  Objects<ChannelState> publishers(out);
-  Objects<ChannelState> receivers(out);
+  Objects<NamedCounts> publishers(out);
+  Objects<NamedCounts> receivers(out);
   for (const ConnectionState& connection : connections) {
     all.add(connection.vhost, connection, {{"channel", connection.name}});
     for (const ChannelState& channel : connection.channels) {
       const std::string name = fmt::format("{} ({})", connection.name, channel.number);
       channels.add(connection.vhost, channel, {{"channel", name}});
-      if (channel.counts[Count::kPublish] > 0)
-        publishers.add(connection.vhost, channel, {{"channel", name}, {"vhost", connection.vhost}});
-      if (kAllDeliveries.of(channel.counts) > 0 || channel.counts[Count::kGetEmpty] > 0)
-        receivers.add(connection.vhost, channel, {{"channel", name}, {"vhost", connection.vhost}});
+      const std::string& vhost = connection.vhost;
+      for (const NamedCounts& it : channel.by_exchange)
+        publishers.add(vhost, it, {{"channel", name}, {"vhost", vhost}, {"exchange", it.name}});
+      for (const NamedCounts& it : channel.by_queue)
+        receivers.add(vhost, it, {{"channel", name}, {"vhost", vhost}, {"queue", it.name}});
     }
   }
   if (out.wants("channel_exchange_metrics"))

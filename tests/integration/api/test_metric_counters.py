@@ -1,4 +1,7 @@
 """The counters of /metrics: those that alerts are written on, and that none ever falls."""
+import math
+import re
+
 import pytest
 from management import QUICK_HASHES, Api, eventually
 
@@ -31,8 +34,68 @@ def test_channel_counters_are_in_every_view(api, connect):
                          ("/detailed?" + families, "rabbitmq_detailed_")):
         samples = api.metrics("/metrics" + path)
         for name, value in wanted.items():
-            assert [it for series, it in samples.items() if series.partition("{")[0] == prefix + name] == [value], name
+            found = [it for series, it in samples.items() if series.partition("{")[0] == prefix + name]
+            assert found and sum(found) == value, name
     assert api.metrics()["rabbitmq_unreachable_cluster_peers_count"] == 0
+
+
+def by_label(api, metric, label):
+    return {re.search(f'{label}="(.*?)"', series)[1]: value
+            for series, value in api.metrics("/metrics/per-object").items()
+            if series.startswith(f"rabbitmq_{metric}{{")}
+
+
+def test_channel_counters_name_a_bounded_number_of_exchanges_and_queues(api, connect):
+    channel = work(connect(api.daemon.address))
+    assert by_label(api, "channel_messages_published_total", "exchange") == {"x": 4, "router": 1}
+    channel.call("queue.delete", queue="q")
+    channel.consume(channel.queue("q"))
+    channel.consume(channel.queue("auto"), no_ack=True)
+    for name in ("q", "auto", "q", "auto", "auto", "auto"):
+        channel.publish("", name, b"m")
+    channel.deliveries(6)
+    channel.ack(0, multiple=True)
+    channel.queue("q")
+    assert by_label(api, "channel_messages_delivered_total", "queue") == {"q": 0, "auto": 4}
+    assert by_label(api, "channel_messages_acked_total", "queue") == {"q": 3, "auto": 0}
+
+    for number in range(70):
+        channel.publish(channel.exchange(f"x{number}"), "", b"m")
+        channel.get(channel.queue(f"q{number}"))
+    published = by_label(api, "channel_messages_published_total", "exchange")
+    assert (len(published), published["(other)"], sum(published.values())) == (65, 9, 81)
+    assert by_label(api, "channel_get_empty_total", "queue")["(other)"] == 9
+
+    tag = channel.consume("q69")
+    channel.publish("", "q69", b"m")
+    delivery = channel.delivery()
+    assert by_label(api, "channel_messages_delivered_ack_total", "queue")["q69"] == 1
+    channel.cancel(tag)
+    channel.ack(delivery.delivery_tag)
+    channel.queue("q")
+    acked = by_label(api, "channel_messages_acked_total", "queue")
+    assert "q69" not in acked and acked["(other)"] == 1
+
+
+def test_consumer_capacity_falls_only_while_messages_wait_for_a_consumer(api, connect):
+    def capacity(name):
+        return api("GET", f"queues/%2F/{name}")["consumer_utilisation"]
+
+    channel = connect(api.daemon.address).channel()
+    channel.call("basic.qos", prefetch_count=1)
+    channel.queue("unused")
+    channel.consume(channel.queue("picky"), arguments={"x-rule": "size > 1"})
+    for name in ("busy", "slow"):
+        channel.consume(channel.queue(name))
+    for name in ("picky", "busy", "slow", "slow"):
+        channel.publish("", name, b"m")
+    channel.deliveries(2)
+    eventually(lambda: capacity("slow") < 0.4)
+    scraped = by_label(api, "queue_consumer_capacity", "queue")
+    assert scraped.pop("slow") < 0.4 and scraped == {"unused": 0, "busy": 1, "picky": 1}
+    channel.ack(0, multiple=True)
+    eventually(lambda: capacity("slow") > 0.6)
+    assert math.isnan(by_label(api, "queue_head_message_timestamp", "queue")["unused"])
 
 
 def test_no_counter_falls_when_objects_go(api, connect):

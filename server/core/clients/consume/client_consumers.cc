@@ -44,6 +44,7 @@ void ClientConsumers::report(ChannelState* state) const {
   state->generation = generation_;
   state->counts = counts_;
   state->counts[Count::kUnacked] = unacked_.size();
+  state->by_queue = by_queue_.report();
   state->consumers = states();
   for (const Deferred& pending : deferred_) state->acks_uncommitted += pending.entries.size();
   if (const auto oldest = unacked_.find_oldest([](const Entry&) { return true; })) {
@@ -88,6 +89,7 @@ void ClientConsumers::start(const ReadableQueue& queue, std::unique_ptr<ClientCo
   traced.connection.shrink_to_fit();
   added.client = std::make_shared<TracedClient>(std::move(traced));
   if (!by_key_.empty()) by_tag_.emplace(added.tag, &added);
+  by_queue_.add_consumer(added.queue, added.queue_name);
   by_key_.emplace(added.key, std::move(consumer));
   attach(queue, added, global_prefetch, std::move(then));
 }
@@ -177,6 +179,7 @@ void ClientConsumers::remove(ConsumerKey key) {
   if (holds_nothing()) watch(key, gone->queue, {});
   connection_.client().objects().remove(Held::kConsumers, consumer_extra_bytes(*gone));
   by_tag_.erase(gone->tag);
+  by_queue_.remove_consumer(gone->queue);
   by_key_.erase(key);
 }
 
@@ -310,7 +313,8 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
         if (connection.is_open()) get(queue, terms, then);
       });
     }
-    if (!answer.error && !answer.got) ++counts_[Count::kGetEmpty];
+    by_queue_.introduce(queue.id(), queue.name());
+    if (!answer.error && !answer.got) count(queue.id(), Count::kGetEmpty, /*redelivered=*/false);
     if (!answer.got) return then(answer);
     const queue::Got& got = *answer.got;
     Loop& loop = connection_.loop();
@@ -319,7 +323,7 @@ void ClientConsumers::get(const ReadableQueue& queue, const GetTerms& terms,
                      queue.name(), got.redelivered);
     }
     if (!got.appended) got_transient_from_ = queue.id();
-    counts_.add_delivery(terms.no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
+    count(queue.id(), terms.no_ack ? Count::kGetNoAck : Count::kGet, got.redelivered);
     if (terms.no_ack) return then({std::nullopt, got, next_tag()});
     watch(0, queue.id(), {answer.ack_timeout_ms, "", queue.name()});
     const bool elsewhere = got.appended && queue.id().loop != loop.index();

@@ -64,6 +64,7 @@ class ClientConsumers : public ListedChannel {
   }
   // Those of the channel, to which its IncomingPublish adds, too.
   Counts& counts() { return counts_; }
+  CountsByQueue& counts_by_queue() { return by_queue_; }
   void report(ChannelState* state) const;
   // No queue knows of this channel, so its connection may move after leave_loop().
   bool is_quiet() const { return by_key_.empty() && holds_nothing(); }
@@ -111,7 +112,7 @@ class ClientConsumers : public ListedChannel {
   // Counts a delivery to a consumer, and keeps it if it needs an ack. Returns its tag.
   [[gnu::always_inline]] std::uint64_t record(const Entry& delivery, bool no_ack,
                                               bool redelivered) {
-    counts_.add_delivery(no_ack ? Count::kDeliverNoAck : Count::kDeliver, redelivered);
+    count(delivery.queue, no_ack ? Count::kDeliverNoAck : Count::kDeliver, redelivered);
     return no_ack ? next_tag() : keep(delivery);
   }
   // Evaluates a selector that the queue does not apply, within the loop's limits for such work.
@@ -145,7 +146,7 @@ class ClientConsumers : public ListedChannel {
   }
   UnackedDeliveries& unacked() { return unacked_; }
   [[gnu::always_inline]] void settle(Kind kind, Entries& entries) {
-    if (kind == Kind::kAck) counts_[Count::kAck] += entries.size();
+    if (kind == Kind::kAck) count_acks(entries);
     settle_deliveries(connection_.loop(), kind, entries);
     if (kind != Kind::kAck) note_rejections(kind, entries);
   }
@@ -180,6 +181,14 @@ class ClientConsumers : public ListedChannel {
   void rollback();
 
  private:
+  [[gnu::always_inline]] void count(const QueueId& queue, Count kind, bool redelivered) {
+    counts_.add_delivery(kind, redelivered);
+    by_queue_.count(queue, kind, redelivered);
+  }
+  [[gnu::always_inline]] void count_acks(const Entries& entries) {
+    counts_[Count::kAck] += entries.size();
+    for (const Entry& entry : entries) by_queue_.count(entry.queue, Count::kAck);
+  }
   bool holds_nothing() const {
     return unacked_.empty() && deferred_.empty() && undecided_commits_ == 0;
   }
@@ -211,6 +220,7 @@ class ClientConsumers : public ListedChannel {
   // The keys point into the consumers. It may lack the first of by_key_, usually the only one.
   std::map<std::string_view, ClientConsumer*> by_tag_;
   Counts counts_;
+  CountsByQueue by_queue_;
   std::uint64_t last_tag_ = 0;
   UnackedDeliveries unacked_;
   std::vector<Deferred> deferred_;

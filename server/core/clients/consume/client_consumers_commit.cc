@@ -54,8 +54,7 @@ void ClientConsumers::move_deferred_to(Commit* work, std::uint64_t transaction) 
         if (self) --(*self)->undecided_commits_;
         for (Deferred& pending : all) {
           if (accepted) {
-            if (self && pending.kind == Kind::kAck)
-              (*self)->counts_[Count::kAck] += pending.entries.size();
+            if (self && pending.kind == Kind::kAck) (*self)->count_acks(pending.entries);
           } else if (self) {
             pending.was_refused = true;
             (*self)->deferred_.push_back(std::move(pending));

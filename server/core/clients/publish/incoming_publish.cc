@@ -580,12 +580,13 @@ void IncomingPublish::pass_on_counts() {
     protocol_totals_of(loop, *terms_.protocol).add_published(counts_, confirming_);
   connections_of(loop).counters().add_published(connection_.client().vhost_name(),
                                                 counted_exchange_, counts_, confirming_);
-  counts_ = {};
+  by_exchange_.add(counted_exchange_, std::exchange(counts_, {}));
 }
 
 void IncomingPublish::report(ChannelState* state) {
   constexpr std::size_t kQueuesShownMax = 128;
   pass_on_counts();
+  state->by_exchange = by_exchange_.report();
   state->confirms = confirming_;
   if (totals_[Count::kPublish] > 0) state->exchanges.insert(counted_exchange_);
   for (const RouteCache::Entry& cached : route_cache_.entries()) {

@@ -258,6 +258,7 @@ class IncomingPublish {
   std::uint16_t pauses_ = 0;  // for deletions, while the routes had the version `paused_under_`
   std::uint64_t paused_under_ = 0;
   Routed routed_;
+  CountsByExchange by_exchange_;
   std::unique_ptr<IncomingGather> gather_;  // null before the first gather
   // The version of the rights that last allowed a publish to the default exchange.
   std::uint64_t default_exchange_rights_ = 0;

@@ -64,6 +64,7 @@ ConsumerId QueueDispatcher::add_consumer(const Consumer& consumer,
   read_selector(host_.identity(), consumer, &spec.selector);
   if (terms.no_ack && core_.settings().limits_groups())
     warn_about_groups({.auto_ack_consumers = 1});
+  if (core_.consumers().empty()) host_.statistics().capacity().restart(loop_.now());
   return core_.add_consumer(spec, loop_.now());
 }
 

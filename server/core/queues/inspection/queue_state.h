@@ -54,6 +54,7 @@ struct QueueState {
   MonotonicMs created_at = 0;
   MonotonicMs delivered_at = 0;  // 0: never
   bool could_deliver = false;    // a consumer has room
+  double consumer_capacity = 0;  // see ConsumerCapacity; 0 for a queue without consumers
   std::optional<queue::SelectionCounts> selection;
   // Of the first message, if it is in memory.
   std::optional<std::uint64_t> head_timestamp;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "protocol/base/clock.h"
+#include "server/core/counters/consumer_capacity.h"
 #include "server/core/counters/counts.h"
 #include "server/core/queues/inspection/queue_state.h"
 
@@ -72,6 +73,7 @@ class QueueStatistics {
   // Whether a report() since the last call has had new counts.
   bool take_changed() { return std::exchange(has_changed_, false); }
   QueueHistory& history() { return history_; }
+  ConsumerCapacity& capacity() { return capacity_; }
 
  private:
   Counts unreported_;
@@ -81,6 +83,7 @@ class QueueStatistics {
   MonotonicMs delivered_at_ = 0;
   const MonotonicMs created_at_;
   QueueHistory history_;
+  ConsumerCapacity capacity_;
   bool has_changed_ = false;
 };
 

@@ -160,10 +160,9 @@ class QueueAnswer {
           .field("messages_ungrouped", selection->ungrouped)
           .field("rule_work_exceeded", selection->too_costly);
     }
-    const double capacity = state.could_deliver ? 1 : 0;
     out.field("consumers", depth.consumers)
-        .field("consumer_capacity", capacity)
-        .field("consumer_utilisation", capacity);
+        .field("consumer_capacity", state.consumer_capacity)
+        .field("consumer_utilisation", state.consumer_capacity);
     out.field("exclusive_consumer_tag", state.exclusive_tag)
         .field("single_active_consumer_tag", state.active_tag);
     out.field("head_message_timestamp", state.head_timestamp).field("memory", state.memory);

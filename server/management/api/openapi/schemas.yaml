@@ -125,7 +125,7 @@ Queue:
   head_message_timestamp: integer?
   head_message_age_ms: integer
   consumers: integer
-  consumer_capacity: number Either 0 or 1.
+  consumer_capacity: number From 0 to 1, the share of the recent time in which no message waited for a consumer.
   consumer_utilisation: number The same as `consumer_capacity`.
   consumer_details: Consumer[] Not in lists.
   exclusive_consumer_tag: string?
