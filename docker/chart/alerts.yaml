@@ -16,7 +16,7 @@ groups:
         expr: rabbitmq_alarms_free_disk_space_watermark{job="leveret"} == 1
         for: 1m
         labels: {severity: critical}
-        annotations: {summary: A disk alarm blocks the publishers.}
+        annotations: {summary: A disk alarm blocks the publishers or stops a follower.}
       - alert: LeveretDiskLow
         expr: >-
           rabbitmq_disk_space_available_bytes{job="leveret"} < 2 * rabbitmq_disk_space_available_limit_bytes{job="leveret"}

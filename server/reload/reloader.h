@@ -48,6 +48,7 @@ class Reloader final : public Reloads {
   ReloadStatus status() const override;
   // Of the file that this process has last accepted. Does not block.
   config::FileIdentity file_identity() const { return file_.get()->as_read; }
+  std::shared_ptr<const config::Configuration> accepted_file() const { return file_.get(); }
   // ReloadReport::digest of the configuration in effect.
   std::string digest() const;
 

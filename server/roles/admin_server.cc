@@ -8,7 +8,7 @@
 #include "server/management/api/api.h"
 #include "server/management/api/node/cluster.h"
 #include "server/management/api/node/reload.h"
-#include "server/management/prometheus/cluster.h"
+#include "server/roles/node_reporter.h"
 #include "server/runtime/process/logging.h"
 #include "server/runtime/process/memory.h"
 
@@ -118,11 +118,7 @@ HttpResponse AdminServer::answer_metrics(const HttpRequest& request) const {
     return HttpResponse(passes || is_founding ? 200 : 503, status.role + "\n", "text/plain");
   }
   if (auto answer = callbacks_.ask_broker(Service::kMetrics, request)) return std::move(*answer);
-  if (path.empty() || path[0] != "metrics") return HttpResponse(404);
-  Exposition out(Exposition::View::kAggregated, request.query);
-  write_cluster_metrics(out, callbacks_.status());
-  write_reload_metrics(out, callbacks_.reloads.status());
-  return HttpResponse(200, out.take(), Exposition::kContentType);
+  return callbacks_.reporter.answer_scrape(request);
 }
 
 HttpResponse AdminServer::answer_locally(const HttpRequest& request) const {

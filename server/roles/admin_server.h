@@ -12,6 +12,8 @@
 
 namespace leveret::server {
 
+class NodeReporter;
+
 // Answers leveretctl and Prometheus in a process that may have no broker: a warm standby, or a node
 // of a cluster. It answers requests about the process itself, because the broker may be on another
 // node.
@@ -24,6 +26,7 @@ class AdminServer {
     // Passes on a request for kMetrics or kLocal. Returns nothing if there is no broker to ask.
     std::function<std::optional<HttpResponse>(Service, const HttpRequest&)> ask_broker;
     Reloads& reloads;
+    NodeReporter& reporter;
     // In a cluster: see ClusterReload::answer_node().
     std::function<HttpResponse(const HttpRequest&)> answer_node = {};
     // In a cluster: answers when the clients of the follower that the body names are closed.

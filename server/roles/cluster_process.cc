@@ -41,11 +41,13 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
            std::bind_front(&ClusterProcess::accept_configuration, this),
            [this](std::int64_t since_ms) { return cluster_reload_.all_have_read_file(since_ms); }}),
       cluster_reload_(reloader_, forwarder_, [this] { return status(); }),
+      reporter_(settings_, reloader_, [this] { return status(); }),
       admin_(settings_, clock, sockets_.local_key(),
              {.status = [this] { return status(); },
               .stop = [this] { on_ports_loop([this] { shut_down("SIGTERM received"); }); },
               .ask_broker = std::bind_front(&ClusterProcess::ask_broker, this),
               .reloads = cluster_reload_,
+              .reporter = reporter_,
               .answer_node = std::bind_front(&ClusterReload::answer_node, &cluster_reload_),
               .drain_follower = std::bind_front(&ClusterProcess::drain_follower, this),
               .stop_cluster = std::bind_front(&ClusterProcess::stop_cluster, this)}) {
@@ -100,6 +102,10 @@ void ClusterProcess::run() {
   close_inherited_listeners();
   sockets_.start();
   loops_.start();
+  reporter_.start({&loops_.ports_loop(), &sockets_, configuration_.source().file,
+                   [this](const std::string& figures) {
+                     loops_.env().post([this, figures] { node_.set_figures(figures); });
+                   }});
   const Signals::Receiver receiver(signals_, [this](int signal) {
     if (signal == SIGHUP) return reloader_.take_signal();
     // The loop may be about to restart the process, and would then never see this signal.
@@ -133,6 +139,7 @@ void ClusterProcess::run() {
 int ClusterProcess::run_broker(const std::shared_ptr<cluster::ClusterDisk>& disk) {
   reloader_.start_broker([&]() -> Broker& { return start_broker(disk); });
   broker_ = &*own_broker_;
+  reporter_.set_broker(own_broker_->context());
   on_ports_loop([this] { begin_serving(); });
   return own_broker_->run();
 }

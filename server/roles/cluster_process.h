@@ -17,6 +17,7 @@
 #include "server/roles/leader_forwarder.h"
 #include "server/roles/node_configuration.h"
 #include "server/roles/node_lifecycle.h"
+#include "server/roles/node_reporter.h"
 #include "server/runtime/process/service_notice.h"
 #include "server/runtime/process/signals.h"
 #include "server/sockets.h"
@@ -104,6 +105,7 @@ class ClusterProcess {
   Sockets sockets_;
   Reloader reloader_;
   ClusterReload cluster_reload_;
+  NodeReporter reporter_;
   AdminServer admin_;
   std::optional<replication::DatabaseOnDisk> database_;
   std::optional<Broker> own_broker_;

@@ -12,6 +12,7 @@
 #include "server/ha/replication/warm_standby.h"
 #include "server/reload/reloader.h"
 #include "server/roles/admin_server.h"
+#include "server/roles/node_reporter.h"
 #include "server/roles/promotion.h"
 #include "server/runtime/process/log_area.h"
 #include "server/runtime/process/service_notice.h"
@@ -55,9 +56,10 @@ class StandbyProcess {
                    admin_.accept(service, std::move(transport));
                  }),
         reloader_(file, configuration, {loops_.ports_loop(), sockets_, credentials_}),
+        reporter_(settings_, reloader_, [this] { return status(); }),
         admin_(settings_, clock, sockets_.local_key(),
                {[this] { return status(); }, [this] { stop(); },
-                [](Service, const HttpRequest&) { return std::nullopt; }, reloader_}) {}
+                [](Service, const HttpRequest&) { return std::nullopt; }, reloader_, reporter_}) {}
   ~StandbyProcess() {
     reloader_.stop();
     loops_.stop();
@@ -116,6 +118,7 @@ class StandbyProcess {
   replication::WarmStandby standby_;
   Sockets sockets_;
   Reloader reloader_;
+  NodeReporter reporter_;
   AdminServer admin_;
   std::promise<int> exit_code_;
   // Only the replica's thread uses these.

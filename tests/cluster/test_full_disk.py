@@ -84,6 +84,8 @@ def test_the_alarm_names_the_full_node_and_a_full_leader_hands_over(on_small_dis
         assert other.ctl("check_alarms", code=69).splitlines()[1:] == [f"Free disk space alarm on node {name}"]
         assert [(it["name"], it["trouble"]) for it in other.api("alarms")] == [(name, "disk")]
         assert [row["name"] for row in other.api("nodes") if row["disk_free_alarm"]] == [name]
+        eventually(lambda full=full: [node for node in on_small_disks.nodes
+                                      if node.metrics()["rabbitmq_alarms_free_disk_space_watermark"]] == [full])
         assert [it["node"] for it in json.loads(other.ctl("cluster_status", "--formatter", "json"))["alarms"]] == [name]
         if full is follower:
             fill_up_to(filler, 500_000)

@@ -81,6 +81,8 @@ def test_a_copy_that_stands_still_holds_up_nobody_shows_as_behind_and_catches_up
     eventually(lambda: copy.status()["nodes"][-1]["bytes_behind"] == 0)
     assert "this is a warm copy" in copy.run("cluster", "status")
     assert any("replication_lag_bytes" in name for name in copy.metrics())
+    assert copy.metrics()["rabbitmq_disk_space_available_bytes"] > 0
+    assert not any("build_info" in name for name in copy.metrics())
 
 
 def test_a_copy_is_not_overwritten_by_a_source_that_has_lost_its_data(daemon):

@@ -91,6 +91,7 @@ struct StatusHeartbeat {
     visit.added(self.uptime_ms, self.is_draining);
     visit.added(self.log_write_ms, self.known_format, self.wall_ms, self.cluster_time_ms,
                 self.stops_cluster, self.consistent_from);
+    visit.added(self.figures);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -153,6 +154,7 @@ struct StatusHeartbeat {
   bool stops_cluster = false;         // the operator has asked the sender to stop all nodes
   // The snapshot of the sender, or of one of its standbys, needs the entries up to this index.
   std::uint64_t consistent_from = 0;
+  std::string figures;  // see PeerStatus
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

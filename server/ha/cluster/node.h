@@ -62,6 +62,7 @@ class Node {
   void set_disk_limit(std::uint64_t bytes) { context_.disk_limit = bytes; }
   void set_max_store_format(std::uint32_t format);
   void set_digests(std::vector<Digest> digests) { exchange_.set_digests(std::move(digests)); }
+  void set_figures(std::string figures) { exchange_.set_figures(std::move(figures)); }
   // See Leadership::hand_over(). Does nothing if this node has not been elected.
   void hand_over(const std::string& name, const std::string& why);
   // The same, but only if another node can take over. `for_space`: it must have no disk alarm.

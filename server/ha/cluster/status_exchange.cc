@@ -25,6 +25,7 @@ StatusHeartbeat StatusExchange::own_status() const {
   own.free_bytes = replica.free_bytes();
   own.log_write_ms = static_cast<std::uint64_t>(replica.log().write_ms());
   own.digests = digests_;
+  own.figures = figures_;
   own.sent_at = static_cast<std::uint64_t>(std::max<MonotonicMs>(node_.now(), 1));
   own.wall_ms = static_cast<std::uint64_t>(node_.env.clock.wall_ms());
   own.cluster_time_ms = static_cast<std::uint64_t>(node_.cluster_time().value_or(0));

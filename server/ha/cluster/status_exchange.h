@@ -30,6 +30,7 @@ class StatusExchange {
 
   // `digests`: of this node's configuration file, sorted by key.
   void set_digests(std::vector<Digest> digests) { digests_ = std::move(digests); }
+  void set_figures(std::string figures) { figures_ = std::move(figures); }
   StatusHeartbeat own_status() const;
 
   bool is_due() const { return node_.now() >= send_at_; }
@@ -52,6 +53,7 @@ class StatusExchange {
   NodeContext& node_;
   const Callbacks callbacks_;
   std::vector<Digest> digests_;
+  std::string figures_;
   MonotonicMs send_at_ = 0;
 };
 

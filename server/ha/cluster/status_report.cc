@@ -67,6 +67,7 @@ replication::PeerStatus describe_member(const NodeContext& node, const Member& m
   row.has_disk_alarm = has_disk_alarm(node, *heard);
   row.fetches_files = heard->fetches_files;
   row.version = heard->version;
+  row.figures = heard->figures;
   if (heard->free_bytes != UINT64_MAX) row.free_bytes = heard->free_bytes;
   if (reference.is_leader) row.differing_keys = differing_keys(reference.digests, heard->digests);
   row.damage = heard->damage;

@@ -37,6 +37,8 @@ struct PeerStatus {
   std::optional<std::uint32_t> max_store_format = {};
   // How far its clock is ahead of the broker's, if that is known; also set for a warm standby.
   std::optional<std::int64_t> clock_skew_ms = {};
+  // Its encoded NodeFigures, for monitoring. Empty if it is not reachable, or runs 0.4.0.
+  std::string figures = {};
 };
 
 // A node that uses the cluster's name and secret, but is not a member.

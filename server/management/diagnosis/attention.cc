@@ -82,8 +82,9 @@ void add_near_limits(Findings& all, const BrokerContext& node, const NodeState& 
     all.push_back(of_member(peer.name, Severity::kWarning, "disk_near", "attention.peer_disk_near",
                             {{"now", bytes_text(free)}, {"limit", bytes_text(alarms.disk_limit)}}));
   }
-  if (state.counts[NodeCount::kDescriptors] > state.descriptors_max / 10 * 9)
-    warn("files_near", state.counts[NodeCount::kDescriptors], state.descriptors_max);
+  const NodeFigures& own = state.nodes.front();
+  if (own.descriptors > own.descriptors_max / 10 * 9)
+    warn("files_near", own.descriptors, own.descriptors_max);
   const auto expiries = node.certificate_expiries.get();
   for (const auto& [file, end_s] : *expiries) {
     constexpr std::int64_t kFortnightMs = 14 * 86'400'000LL;

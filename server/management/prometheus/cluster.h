@@ -6,7 +6,7 @@
 
 namespace leveret::server {
 
-// Followers and warm standbys have only the metrics of these two functions.
+// Followers and warm standbys have these metrics too.
 void write_cluster_metrics(Exposition& out, const replication::Status& status);
 void write_reload_metrics(Exposition& out, const ReloadStatus& status);
 

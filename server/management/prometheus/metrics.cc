@@ -4,16 +4,14 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <filesystem>
 #include <fmt/format.h>
-#include <map>
 #include <string>
 #include <vector>
 
-#include "config/rabbitmq/compatible_version.h"
 #include "server/management/prometheus/cluster.h"
 #include "server/management/prometheus/federation.h"
 #include "server/management/prometheus/findings.h"
+#include "server/management/prometheus/node.h"
 #include "server/management/prometheus/objects.h"
 #include "server/management/prometheus/protocols.h"
 #include "server/management/prometheus/retained.h"
@@ -24,45 +22,15 @@ namespace {
 constexpr std::array kQueueTypeLabels{"rabbit_classic_queue", "rabbit_quorum_queue",
                                       "rabbit_stream_queue"};
 
-void write_identity(Exposition& out, const BrokerContext& node, const std::string& endpoint) {
-  const std::string id =
-      config::global_text(*node.registry.in_force(), config::kClusterIdParameter);
-  out.single("rabbitmq_identity_info", "Who answers", 1,
-             Exposition::labels({{"rabbitmq_node", node.name},
-                                 {"rabbitmq_cluster", node.cluster_name()},
-                                 {"rabbitmq_cluster_permanent_id", id.empty() ? node.name : id},
-                                 {"rabbitmq_endpoint", endpoint}}));
-  out.single("rabbitmq_build_info", "Versions", 1,
-             Exposition::labels(
-                 {{"rabbitmq_version", reported_version(node.settings.get()->compatibility)},
-                  {"erlang_version", "none"},
-                  {"prometheus_plugin_version", kRabbitmqVersion},
-                  {"prometheus_client_version", LEVERET_VERSION},
-                  {"product_name", "Leveret"},
-                  {"product_version", LEVERET_VERSION}}));
+// A node of 0.4.0 exports no alarms while it follows, so the leader reports its disk alarm.
+NodeFigures with_alarms_of_old_nodes(const std::vector<NodeFigures>& nodes) {
+  NodeFigures own = nodes.front();
+  for (const NodeFigures& it : nodes) own.has_disk_alarm |= it.has_disk_alarm && !it.is_measured;
+  return own;
 }
 
-void write_process(Exposition& out, const BrokerContext& node, const NodeState& state) {
+void write_churn_metrics(Exposition& out, const Counts& counts) {
   using enum NodeCount;
-  const Counts& counts = state.counts;
-  if (out.wants("node_coarse_metrics")) {
-    out.single("process_open_fds", "File descriptors in use", counts[kDescriptors]);
-    out.single("process_open_tcp_sockets", "Open AMQP connections", state.connections());
-    out.single("process_resident_memory_bytes", "Memory in use", counts[kMemory]);
-    out.single("disk_space_available_bytes", "Free disk space in the data directory",
-               counts[kDiskFree]);
-  }
-  if (out.wants("node_metrics")) {
-    out.single("erlang_uptime_seconds", "Since the start",
-               (node.clock().now_ms() - node.started_at) / 1000);
-    out.single("process_max_fds", "Limit of file descriptors", state.descriptors_max);
-    out.single("process_max_tcp_sockets", "Limit of file descriptors", state.descriptors_max);
-    out.single("resident_memory_limit_bytes", "Threshold of the memory alarm",
-               state.alarms.memory_limit);
-    out.single("disk_space_available_limit_bytes", "Threshold of the disk alarm",
-               state.alarms.disk_limit);
-  }
-  if (!out.wants("connection_churn_metrics")) return;
   out.single("connections_opened_total", "Connections opened", counts[kConnectionCreated]);
   out.single("connections_closed_total", "Connections closed", counts[kConnectionClosed]);
   out.single("channels_opened_total", "Channels opened", counts[kChannelCreated]);
@@ -181,22 +149,12 @@ void write_loop_times(Exposition& out, const std::vector<double>& seconds) {
   }
 }
 
-void write_store_and_alarms(Exposition& out, const BrokerContext& node, const NodeState& state) {
-  out.single("alarms_memory_used_watermark", "1 during a memory alarm", state.alarms.memory_low);
-  out.single("alarms_free_disk_space_watermark", "1 during a disk alarm",
-             state.alarms.disk_low || !state.alarms.low_disks.empty());
-  out.single("alarms_file_descriptor_limit", "1 if file descriptors are nearly exhausted",
-             state.counts[NodeCount::kDescriptors] + 64 >= state.descriptors_max);
+void write_store_metrics(Exposition& out, const BrokerContext& node, const NodeState& state) {
   out.histogram("leveret_confirm_latency_seconds", "Time from storing a message to its confirm",
                 state.confirm_times, 1e6);
   out.histogram("leveret_fsync_seconds", "Time of a sync of the journal", state.sync_times, 1e6);
   out.single("leveret_journal_written_bytes_total", "Bytes written to the journal",
              state.counts[NodeCount::kWrittenBytes]);
-  std::error_code error;
-  const auto space = std::filesystem::space(node.started_with.data_dir, error);
-  if (!error)
-    out.single("leveret_disk_size_bytes", "Size of the disk with the data directory",
-               space.capacity);
   out.single("leveret_message_memory_bytes", "Memory that messages take", state.message_memory);
   out.begin("leveret_certificate_expiry_timestamp_seconds", "Expiry time of a certificate in use");
   const auto expiries = node.certificate_expiries.get();
@@ -208,21 +166,15 @@ void write_store_and_alarms(Exposition& out, const BrokerContext& node, const No
 
 HttpResponse answer_metrics(const Management& management, const HttpRequest& request) {
   BrokerContext& node = management.node;
-  using enum Exposition::View;
-  const std::map<std::string, Exposition::View> views{
-      {"aggregated", kAggregated}, {"per-object", kPerObject}, {"detailed", kDetailed}};
   const auto settings = node.settings.get();
-  auto rest = path_after(settings->metrics.second_path, request.path);
-  if (!rest) rest = path_after({"metrics"}, request.path);
-  if (!rest || rest->size() > 1) return HttpResponse(404);
-  if (rest->empty()) rest->emplace_back(settings->metrics.per_object ? "per-object" : "aggregated");
-  const auto view = views.find(rest->front());
-  if (view == views.end()) return HttpResponse(404);
+  const auto view = requested_view(*settings, request);
+  if (!view) return HttpResponse(404);
   if (request.method != "GET" && request.method != "HEAD") return HttpResponse(405);
   const BrokerTotals stats(node);
-  Exposition out(view->second, request.query);
-  write_identity(out, node, view->first);
-  write_process(out, node, stats.node);
+  Exposition out(*view, request.query);
+  write_identity_metrics(out, stats.node.nodes.front(), settings->compatibility);
+  write_node_metrics(out, with_alarms_of_old_nodes(stats.node.nodes));
+  if (out.wants("connection_churn_metrics")) write_churn_metrics(out, stats.node.counts);
   if (out.wants("auth_attempt_metrics")) write_logins(out, node, *node.users.get()->services);
   if (out.wants("")) {
     write_object_counts(out, stats);
@@ -235,7 +187,7 @@ HttpResponse answer_metrics(const Management& management, const HttpRequest& req
     write_retained_metrics(out, node.loops);
     write_federation_metrics(out, management.federation.list());
     write_finding_metrics(out, management);
-    write_store_and_alarms(out, node, stats.node);
+    write_store_metrics(out, node, stats.node);
     write_cluster_metrics(out, node.replication_status());
     write_reload_metrics(out, node.reloads->status());
     out.single("leveret_config_drift",

@@ -30,6 +30,10 @@ History::Key History::key_of(const std::string& vhost) {
   return {Kind::kVhost, std::hash<std::string>()(vhost), 0};
 }
 
+History::Key History::key_of(const NodeFigures& node) {
+  return {Kind::kNode, std::hash<std::string>()(node.name), 0};
+}
+
 History::Key History::flow_key(Key key) {
   std::get<Kind>(key) = static_cast<Kind>(static_cast<int>(std::get<Kind>(key)) + 1);
   return key;
@@ -65,6 +69,18 @@ Counts History::counts_at_start(Kind kind, const Counts& first_sample) {
     start[Count::kReady] = depth - std::min(depth, first_sample[Count::kPublish]);
   }
   return start;
+}
+
+Trend History::of(const NodeFigures& node) const {
+  Trend result = trend(key_of(node), node.counts(), 0);
+  if (result.past.empty()) result.past.push_back(first_series(result.now));
+  return result;
+}
+
+std::shared_ptr<const Series> History::first_series(const Counts& of_node) const {
+  auto series = std::make_shared<const Series>();
+  extend(Kind::kNode, wall_of(started_at_) / kTickMs, of_node, &series);
+  return series;
 }
 
 Trend History::trend(const Key& key, const Counts& now, MonotonicMs created_at) const {
@@ -159,10 +175,13 @@ void History::sample(std::int64_t tick) {
   const auto add = [&](const Key& key, const Counts& counts) {
     const auto known = before->find(key);
     std::shared_ptr<const Series> series = known == before->end() ? nullptr : known->second;
+    if (!series && std::get<Kind>(key) == Kind::kNode) series = first_series(counts);
     extend(std::get<Kind>(key), tick, counts, &series);
     if (series) all[key] = std::move(series);
   };
-  add({Kind::kNode, 0, 0}, totals.node.counts);
+  for (const NodeFigures& node : totals.node.nodes) {
+    if (node.is_measured) add(key_of(node), node.counts());
+  }
   add({Kind::kTotal, 0, 0}, totals.counts());
   add({Kind::kTotalFlow, 0, 0}, totals.flow());
   for (const auto& [name, vhost] : totals.vhosts) {

@@ -44,7 +44,8 @@ class History {
     return trend({Kind::kConnection, connection.id.value, channel.generation}, channel.counts,
                  channel.created_at);
   }
-  Trend of(const NodeState& node) const { return trend({Kind::kNode, 0, 0}, node.counts, 0); }
+  Trend of(const NodeState& node) const { return of(node.nodes.front()); }
+  Trend of(const NodeFigures& node) const;
   Trend of_total(const Counts& total) const { return trend({Kind::kTotal, 0, 0}, total, 0); }
   // Returns the sum of the trends of these vhosts.
   Trend of_vhosts(const std::map<std::string, Counts>& vhosts) const {
@@ -91,6 +92,7 @@ class History {
   static Key key_of(std::string_view vhost, std::string_view exchange);
   static Key key_of(const ListedExchange& exchange);
   static Key key_of(const std::string& vhost);
+  static Key key_of(const NodeFigures& node);
   static Key flow_key(Key key);
   static std::span<const Series::Tier> tiers_of(Kind kind, std::size_t busy_queues);
   static Counts counts_at_start(Kind kind, const Counts& first_sample);
@@ -99,6 +101,8 @@ class History {
   Trend trend(Kind kind, std::shared_ptr<const Series> past, const Counts& now,
               MonotonicMs created_at) const;
   Trend sum_of_vhosts(Kind kind, const std::map<std::string, Counts>& vhosts) const;
+  // The past of a node without a sample. Its memory must not seem to have risen from 0.
+  std::shared_ptr<const Series> first_series(const Counts& of_node) const;
   void sample_at(MonotonicMs time);
   void sample(std::int64_t tick);
   bool is_first(std::int64_t tick) const { return tick == wall_of(started_at_) / kTickMs; }

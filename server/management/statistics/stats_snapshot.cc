@@ -3,12 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <ctime>
-#include <filesystem>
 #include <iterator>
 #include <map>
 #include <optional>
-#include <sys/resource.h>
-#include <sys/stat.h>
 #include <utility>
 
 #include "server/core/clients/consume/client_consumers.h"
@@ -18,21 +15,9 @@
 #include "server/management/statistics/batches.h"
 #include "server/management/statistics/low_disks.h"
 #include "server/runtime/loop/call.h"
-#include "server/runtime/process/memory.h"
 
 namespace leveret::server {
 namespace {
-
-std::uint64_t open_descriptors() {
-  constexpr const char* kFolder = "/proc/self/fd";
-  // Since Linux 6.2, the size of this directory is the number of open descriptors.
-  struct stat folder {};
-  if (::stat(kFolder, &folder) == 0 && folder.st_size > 0)
-    return static_cast<std::uint64_t>(folder.st_size);
-  std::error_code error;
-  return static_cast<std::uint64_t>(
-      std::distance(std::filesystem::directory_iterator(kFolder, error), {}));
-}
 
 // Appends what list(control, cursor) returns, step by step.
 template <typename Rows, typename List>
@@ -99,6 +84,41 @@ double thread_cpu_seconds() {
   timespec used{};
   ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
   return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
+}
+
+// `name` includes the prefix "rabbit@".
+bool causes_disk_alarm(const BrokerContext& node, const Alarms::State& alarms,
+                       const std::string& name) {
+  if (alarms.low_disks.empty()) return alarms.disk_low && name == node.name;
+  return std::any_of(alarms.low_disks.begin(), alarms.low_disks.end(),
+                     [&name](const LowDisk& disk) { return "rabbit@" + disk.node == name; });
+}
+
+std::vector<NodeFigures> figures_of_all_nodes(const BrokerContext& node, const NodeState& state) {
+  const bool is_cluster = node.replication.lease_until != nullptr;
+  const auto status = is_cluster ? node.replication_status() : replication::Status();
+  NodeFigures own = measure_process(node.started_with, *node.settings.get(), status);
+  own.name = node.name;
+  own.cluster = cluster_identity(node);
+  own.config_file = node.config_file;
+  own.listeners = describe_ports(node.ports());
+  own.memory_limit = state.alarms.memory_limit;
+  own.disk_limit = state.alarms.disk_limit;
+  own.has_memory_alarm = state.alarms.memory_low;
+  own.loops = node.loops.count();
+  own.connections = state.connections();
+  own.broker_counts = state.counts;
+  // In a cluster, the broker is younger than its node, and its store spans several disks.
+  if (!is_cluster) {
+    own.uptime_ms = static_cast<std::uint64_t>(node.clock().now_ms() - node.started_at);
+    own.disk_free = state.counts[NodeCount::kDiskFree];
+  }
+  std::vector<NodeFigures> all{std::move(own)};
+  for (const replication::PeerStatus& peer : status.peers) {
+    if (peer.role != "copy" && peer.name != status.node) all.push_back(figures_of(peer));
+  }
+  for (NodeFigures& it : all) it.has_disk_alarm = causes_disk_alarm(node, state.alarms, it.name);
+  return all;
 }
 
 }  // namespace
@@ -362,14 +382,12 @@ NodeState::NodeState(BrokerContext& node)
   counts[NodeCount::kWrittenBytes] = journal.bytes;
   counts[NodeCount::kSyncs] = sync_times.count();
   counts[NodeCount::kSyncMicroseconds] = sync_times.sum;
-  counts[NodeCount::kMemory] = resident_memory();
+  if (const auto space = node.store.disk().space()) counts[NodeCount::kDiskFree] = space->free;
+  nodes = figures_of_all_nodes(node, *this);
+  counts[NodeCount::kMemory] = nodes.front().memory;
+  counts[NodeCount::kDescriptors] = nodes.front().descriptors;
   message_memory = static_cast<std::uint64_t>(std::clamp<std::int64_t>(
       queue::Message::bytes_alive(), 0, CountSelector(NodeCount::kMemory).of(counts)));
-  if (const auto space = node.store.disk().space()) counts[NodeCount::kDiskFree] = space->free;
-  counts[NodeCount::kDescriptors] = open_descriptors();
-  rlimit limit{};
-  ::getrlimit(RLIMIT_NOFILE, &limit);
-  descriptors_max = limit.rlim_cur;
 }
 
 }  // namespace leveret::server

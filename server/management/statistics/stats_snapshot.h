@@ -12,6 +12,7 @@
 #include "server/core/counters/gather_counts.h"
 #include "server/core/queues/inspection/queue_state.h"
 #include "server/management/statistics/broker_context.h"
+#include "server/management/statistics/node_figures.h"
 
 // Reads the current state of the broker's objects. Call these functions from a thread that may
 // block. They ask the event loops for a few hundred objects at a time, so the loops serve their
@@ -111,9 +112,10 @@ struct NodeState {
            std::min(counts[NodeCount::kConnectionCreated], counts[NodeCount::kConnectionClosed]);
   }
 
-  Counts counts;  // NodeCounts
+  // This node, and then the other members of its cluster. No other node is asked for these.
+  std::vector<NodeFigures> nodes;
+  Counts counts;  // NodeCounts. In a cluster, kDiskFree is the space that a majority has.
   Alarms::State alarms;
-  std::uint64_t descriptors_max = 0;
   std::uint64_t message_memory = 0;  // bytes
   ConnectionTotals connection_totals;
   GatherCounts gathers;

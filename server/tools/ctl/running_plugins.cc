@@ -13,7 +13,9 @@ std::optional<RunningPlugins> ask_running_plugins(const Invocation& call) {
   if (call.has("url")) return std::nullopt;
   try {
     RunningPlugins running;
-    for (const JsonFields& node : call.list("nodes?columns=config_files")) {
+    const std::string own_name = call.get("process").text("node");
+    for (const JsonFields& node : call.list("nodes?columns=name,config_files")) {
+      if (!running.configuration_file.empty() && node.text("name") != own_name) continue;
       for (const std::string& file : node.words("config_files")) running.configuration_file = file;
     }
     if (call.get("configuration").has("event_exchange"))

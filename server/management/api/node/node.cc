@@ -24,7 +24,6 @@
 #include "server/management/statistics/totals.h"
 #include "server/runtime/loop/call.h"
 #include "server/runtime/process/logging.h"
-#include "server/runtime/process/processors.h"
 
 // The broker as a whole: overview, node, features, and the process.
 
@@ -63,18 +62,25 @@ std::vector<std::string_view> active_plugins(const BrokerContext& node) {
 }
 
 // The web listeners. As in RabbitMQ, only `monitoring` sees them.
-void write_contexts(JsonWriter& out, const Call& call, bool with_node) {
+void write_contexts(JsonWriter& out, const Call& call, const NodeFigures& node, bool with_node) {
   out.array("contexts", [&] {
-    for (const BrokerContext::Port& port : call.node.ports()) {
-      if (!port.protocol.starts_with("http") || !call.has(Role::kMonitoring)) continue;
+    for (const NodeFigures::Listener& it : node.listeners) {
+      if (!it.protocol.starts_with("http") || !call.has(Role::kMonitoring)) continue;
       out.object([&] {
-        if (with_node) out.field("node", call.node.name).field("ssl_opts", kEmptyArray);
-        out.field("description", context_description(port.protocol));
-        out.field("path", "/").field("ip", port.where.address);
-        out.field("port", std::to_string(port.where.port));
-        if (port.where.tls) out.field("ssl", true);
+        if (with_node) out.field("node", node.name).field("ssl_opts", kEmptyArray);
+        out.field("description", context_description(it.protocol));
+        out.field("path", "/").field("ip", it.address);
+        out.field("port", std::to_string(it.port));
+        if (it.tls) out.field("ssl", true);
       });
     }
+  });
+}
+
+void write_node_listeners(JsonWriter& out, const NodeFigures& node) {
+  out.objects("listeners", node.listeners, [&](const NodeFigures::Listener& it) {
+    out.field("node", node.name).field("protocol", it.protocol).field("tls", it.tls);
+    out.field("ip_address", it.address).field("port", it.port).field("socket_opts", kEmptyObject);
   });
 }
 
@@ -126,7 +132,7 @@ HttpResponse get_overview(Call& call) {
   const Trend flow = sees_all ? history.flow_of_total(stats.flow()) : history.flow_of_vhosts(flows);
   return call.object([&](JsonWriter& out) {
     write_common(out, call.node);
-    write_contexts(out, call, /*with_node=*/true);
+    write_contexts(out, call, stats.node.nodes.front(), /*with_node=*/true);
     out.field("node", call.node.name).field("cluster_name", call.node.cluster_name());
     out.field("product_name", "Leveret")
         .field("product_version", LEVERET_VERSION)
@@ -151,23 +157,20 @@ HttpResponse get_overview(Call& call) {
     if (!call.has(Role::kMonitoring)) return;
     write_discarded(out, call.node.losses().totals());
     out.object("gathers", [&] { write_gather_counts(out, stats.node.gathers); });
-    out.objects("listeners", call.node.ports(), [&](const BrokerContext::Port& port) {
-      out.field("node", call.node.name)
-          .field("protocol", port.protocol)
-          .field("tls", port.where.tls);
-      out.field("ip_address", port.where.address)
-          .field("port", port.where.port)
-          .field("socket_opts", kEmptyObject);
-    });
+    write_node_listeners(out, stats.node.nodes.front());
   });
 }
 
 // Reports memory in Erlang's categories: "binary" is messages, objects have estimates, and
 // "other_system" is the rest.
-void write_memory(JsonWriter& out, const BrokerContext& node, const NodeState& state) {
-  const std::uint64_t total = state.counts[NodeCount::kMemory];
-  const ObjectAccounts::List accounts = node.loops.control().part<Control>().accounts.all();
-  std::uint64_t rest = total - state.message_memory;
+void write_memory(JsonWriter& out, const BrokerContext& node, const NodeState& state,
+                  const NodeFigures& figures) {
+  const bool runs_broker = figures.name == node.name;
+  const std::uint64_t total = figures.memory;
+  const std::uint64_t messages = runs_broker ? state.message_memory : 0;
+  ObjectAccounts::List accounts;
+  if (runs_broker) accounts = node.loops.control().part<Control>().accounts.all();
+  std::uint64_t rest = total - messages;
   const auto take = [&](std::initializer_list<Held> kinds) {
     std::uint64_t bytes = 0;
     for (const auto& account : accounts) {
@@ -178,7 +181,7 @@ void write_memory(JsonWriter& out, const BrokerContext& node, const NodeState& s
     return bytes;
   };
   out.object("memory", [&] {
-    out.field("strategy", "rss").field("binary", state.message_memory);
+    out.field("strategy", "rss").field("binary", messages);
     out.field("connection_other", take({Held::kConnections}));
     out.field("connection_channels", take({Held::kChannels, Held::kConsumers, Held::kLinks}));
     out.field("queue_procs", take({Held::kQueues}));
@@ -193,48 +196,38 @@ void write_memory(JsonWriter& out, const BrokerContext& node, const NodeState& s
   });
 }
 
-// `name` includes the prefix "rabbit@".
-bool has_disk_alarm(const BrokerContext& node, const Alarms::State& alarms,
-                    const std::string& name) {
-  if (alarms.low_disks.empty()) return alarms.disk_low && name == node.name;
-  return std::any_of(alarms.low_disks.begin(), alarms.low_disks.end(),
-                     [&name](const LowDisk& disk) { return "rabbit@" + disk.node == name; });
-}
-
-void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
+void write_node(JsonWriter& out, const Call& call, const NodeState& state,
+                const NodeFigures& figures) {
   const BrokerContext& node = call.node;
   const auto settings = node.settings.get();
   const auto as_list = [](const std::string& file) { return split_words(file, ""); };
-  write_common(out, call.node);
-  write_contexts(out, call, /*with_node=*/false);
-  out.field("name", node.name)
+  out.field("name", figures.name)
       .field("type", "disc")
-      .field("running", true)
+      .field("running", figures.is_running)
       .field("being_drained", false);
-  out.field("uptime", node.clock().now_ms() - node.started_at)
-      .field("os_pid", std::to_string(::getpid()));
-  out.field("processors", available_processors())
-      .field("loops", node.loops.count())
-      .field("run_queue", 0);
-  // Monitoring tools divide proc_used by proc_total, so the total must not be 0.
-  out.field("proc_used", 0).field("proc_total", 1048576).field("net_ticktime", 60);
-  out.field("mem_limit", state.alarms.memory_limit)
-      .field("mem_alarm", state.alarms.memory_low)
-      .field("mem_calculation_strategy", "rss");
-  out.field("disk_free_limit", state.alarms.disk_limit)
-      .field("disk_free_alarm", has_disk_alarm(node, state.alarms, node.name));
-  out.field("fd_total", state.descriptors_max)
-      .field("sockets_total", state.descriptors_max)
-      .field("sockets_used", state.connections());
-  out.field("partitions", kEmptyArray)
-      .field("cluster_links", kEmptyArray)
-      .field("db_dir", settings->data_dir);
-  out.field("log_files", as_list(settings->log.file))
-      .field("config_files", as_list(node.config_file));
+  out.field("mem_alarm", figures.has_memory_alarm).field("disk_free_alarm", figures.has_disk_alarm);
+  out.field("partitions", kEmptyArray).field("cluster_links", kEmptyArray);
+  if (!figures.is_measured) return;
+  write_common(out, node);
+  write_contexts(out, call, figures, /*with_node=*/false);
+  write_node_listeners(out, figures);
+  out.field("product_version", figures.version);
+  out.field("uptime", figures.uptime_ms).field("os_pid", std::to_string(figures.pid));
+  out.field("processors", figures.processors).field("loops", figures.loops).field("run_queue", 0);
+  out.field("proc_used", figures.threads)
+      .field("proc_total", kReportedThreadLimit)
+      .field("net_ticktime", 60);
+  out.field("mem_limit", figures.memory_limit).field("mem_calculation_strategy", "rss");
+  out.field("disk_free_limit", figures.disk_limit).field("db_dir", figures.data_dir);
+  out.field("fd_total", figures.descriptors_max)
+      .field("sockets_total", figures.descriptors_max)
+      .field("sockets_used", figures.connections);
+  out.field("log_files", as_list(figures.log_file))
+      .field("config_files", as_list(figures.config_file));
   out.field("enabled_plugins", active_plugins(node));
   out.objects("applications", std::array{"rabbit"}, [&](const char* name) {
     out.field("name", name)
-        .field("description", "Leveret " LEVERET_VERSION)
+        .field("description", "Leveret " + figures.version)
         .field("version", kRabbitmqVersion);
   });
   out.objects("auth_mechanisms", config::kAuthMechanisms, [&](std::string_view name) {
@@ -243,42 +236,42 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state) {
         .field("enabled", has_word(settings->auth.methods.mechanisms, name));
   });
   const Rates rates(call);
-  rates.resources(out, call.history.of(state));
-  rates.churn(out, call.history.of(state));
-  if (call.asks("memory")) write_memory(out, node, state);
+  const Trend trend = call.history.of(figures);
+  rates.resources(out, trend);
+  rates.churn(out, trend);
+  if (call.asks("memory")) write_memory(out, node, state, figures);
 }
 
+// The UI and leveretctl rely on the leader being first.
 HttpResponse get_nodes(Call& call) {
   const NodeState state(call.node);
   Listing list(call);
-  if (selects(call, "node", call.node.name))
-    list.add([&](JsonWriter& out) { write_node(out, call, state); });
-  // The other nodes run no broker, so they have no statistics.
-  const replication::Status cluster = call.node.replication_status();
-  for (const replication::PeerStatus& peer : cluster.peers) {
-    if (peer.role == "copy" || peer.name == cluster.node ||
-        !selects(call, "node", "rabbit@" + peer.name))
-      continue;
-    const bool is_full = has_disk_alarm(call.node, state.alarms, "rabbit@" + peer.name);
-    list.add([peer, is_full](JsonWriter& out) {
-      out.field("name", "rabbit@" + peer.name)
-          .field("type", "disc")
-          .field("running", peer.reachable)
-          .field("disk_free_alarm", is_full);
-      out.field("partitions", kEmptyArray).field("cluster_links", kEmptyArray);
-    });
+  for (const NodeFigures& figures : state.nodes) {
+    if (selects(call, "node", figures.name))
+      list.add([&](JsonWriter& out) { write_node(out, call, state, figures); });
   }
   return list.answer(call.parts.contains("node"));
 }
 
+const NodeFigures& named_node(const Call& call, const NodeState& state) {
+  const auto at = std::ranges::find(state.nodes, call["node"], &NodeFigures::name);
+  require_found(at != state.nodes.end());
+  return *at;
+}
+
 HttpResponse get_memory(Call& call) {
-  require_found(call["node"] == call.node.name);
-  return call.object([&](JsonWriter& out) { write_memory(out, call.node, NodeState(call.node)); });
+  const NodeState state(call.node);
+  const NodeFigures& figures = named_node(call, state);
+  return call.object([&](JsonWriter& out) {
+    if (figures.is_measured) return write_memory(out, call.node, state, figures);
+    out.field("memory", "not_available");
+  });
 }
 
 HttpResponse list_attempts(Call& call) {
-  require_found(call["node"] == call.node.name);
-  const auto tallies = call.node.users.get()->services->attempts.tallies();
+  auto tallies = call.node.users.get()->services->attempts.tallies();
+  // The leader checks all logins.
+  if (named_node(call, NodeState(call.node)).name != call.node.name) tallies.fill({});
   Listing list(call);
   for (std::size_t i = 0; i < tallies.size(); ++i) {
     if (!call.node.serves(LoginAttempts::kProtocols[i])) continue;

@@ -808,7 +808,7 @@ Overview:
   object_totals: {channels: integer, connections: integer, consumers: integer, exchanges: integer, queues: integer}
   churn_rates: Churn
   gathers: integer{} The counters of scatter-gather requests. They need the tag `monitoring`, as do `listeners`.
-  listeners: [{node: string, protocol: string, tls: boolean, ip_address: string, port: integer, socket_opts: Placeholder}]
+  listeners: &listeners [{node: string, protocol: string, tls: boolean, ip_address: string, port: integer, socket_opts: Placeholder}]
   management_version: Placeholder
   disable_stats: Placeholder
   enable_queue_totals: Placeholder
@@ -819,15 +819,17 @@ Overview:
   node_tags: Placeholder
   sample_retention_policies: Placeholder
 MemoryReport: &memory
-  memory: object Bytes in Erlang's categories. `binary` is messages. `connection_other` (connections), `connection_channels` (channels, consumers and links), `queue_procs` (queues) and `mnesia` (exchanges and bindings) are estimates. `other_system` is the rest, and `total.rss` is their sum.
+  memory: object Bytes in Erlang's categories. `binary` is messages. `connection_other` (connections), `connection_channels` (channels, consumers and links), `queue_procs` (queues) and `mnesia` (exchanges and bindings) are estimates. `other_system` is the rest, and `total.rss` is their sum. For a node without figures, the value is the string `not_available`.
 Node:
   <<: [*broker, *churn, *memory]
   name: string
-  running: boolean Whether the node is reachable. In a cluster, only the leader has statistics.
+  running: boolean Whether the node is reachable. A node that is down, or that follows and runs 0.4.0, has no figures.
+  product_version: string
+  listeners: *listeners
   uptime: integer In milliseconds.
   os_pid: string
   processors: integer
-  loops: integer The number of event loops.
+  loops: integer The number of event loops. 0 on a follower.
   mem_used: metric In bytes.
   mem_limit: integer
   mem_alarm: boolean
@@ -851,7 +853,7 @@ Node:
   type: Placeholder
   being_drained: Placeholder
   run_queue: Placeholder
-  proc_used: Placeholder
+  proc_used: integer The number of threads.
   proc_total: Placeholder
   net_ticktime: Placeholder
   mem_calculation_strategy: Placeholder

@@ -10,22 +10,32 @@
 namespace leveret::ctl {
 namespace {
 
+// The node that the command has reached. The leader, which is first, answers for a node of 0.4.0.
+JsonFields reached_node(const Invocation& call, const Rows& nodes) {
+  if (nodes.size() <= 1) return nodes.at(0);
+  const std::string name = call.get("process").text("node");
+  for (const JsonFields& node : nodes) {
+    if (node.text("name") == name && node.has("uptime")) return node;
+  }
+  return nodes.front();
+}
+
 class NodeStatus {
  public:
   explicit NodeStatus(const Invocation& call)
       : nodes_(call.list("nodes?memory=true")),
-        node_(nodes_.at(0)),
+        node_(reached_node(call, nodes_)),
         overview_(call.get("overview")),
         vhosts_(call.list("vhosts?disable_stats=true").size()),
         flags_(call.list("feature-flags")) {
-    if (node_.flag("mem_alarm")) alarms_.emplace_back(name_, "memory");
     for (const JsonFields& node : nodes_) {
+      if (node.flag("mem_alarm")) alarms_.emplace_back(node.text("name"), "memory");
       if (node.flag("disk_free_alarm")) alarms_.emplace_back(node.text("name"), "disk");
     }
   }
 
   void write_node(JsonWriter& out) const {
-    write_versions(out);
+    write_versions(out, node_);
     out.field("uptime", node_.integer("uptime") / 1000)
         .field("pid", node_.integer("os_pid"))
         .field("os", "Linux")
@@ -52,7 +62,7 @@ class NodeStatus {
           .field("queue_count", total("queues"));
     });
     write_alarms(out);
-    write_listeners(out, "listeners");
+    write_listeners(out, "listeners", node_);
   }
 
   void write_cluster(JsonWriter& out) const {
@@ -61,20 +71,31 @@ class NodeStatus {
         .field("disk_nodes", members(/*only_running=*/false));
     out.field("ram_nodes", server::kEmptyArray).field("partitions", server::kEmptyObject);
     write_alarms(out);
-    out.object("listeners", [&] { write_listeners(out, name_); });
-    out.object("versions", [&] { out.object(name_, [&] { write_versions(out); }); });
-    out.object("maintenance_status", [&] { out.field(name_, "not under maintenance"); });
+    const auto by_node = [&](const char* field, const auto& write) {
+      out.object(field, [&] {
+        for (const JsonFields& node : nodes_) {
+          if (node.has("uptime")) write(node.text("name"), node);
+        }
+      });
+    };
+    by_node("listeners",
+            [&](const auto& name, const auto& node) { write_listeners(out, name, node); });
+    by_node("versions", [&](const auto& name, const auto& node) {
+      out.object(name, [&] { write_versions(out, node); });
+    });
+    by_node("maintenance_status",
+            [&](const auto& name, const auto&) { out.field(name, "not under maintenance"); });
     out.array("feature_flags", [&] {
       for (const JsonFields& flag : flags_) out.value(flag.all());
     });
   }
 
   void print_node() const {
-    section("Runtime",
-            {"OS PID: " + node_.text("os_pid"),
-             fmt::format("Uptime (seconds): {}", node_.integer("uptime") / 1000),
-             "Product: " + product(), "RabbitMQ version: " + node_.text("rabbitmq_version"),
-             "Node name: " + name_, "Event loops: " + cell_text(node_, "loops")});
+    section("Runtime", {"OS PID: " + node_.text("os_pid"),
+                        fmt::format("Uptime (seconds): {}", node_.integer("uptime") / 1000),
+                        "Product: Leveret " + version_of(node_),
+                        "RabbitMQ version: " + node_.text("rabbitmq_version"),
+                        "Node name: " + name_, "Event loops: " + cell_text(node_, "loops")});
     section("Plugins", node_.words("enabled_plugins"));
     section("Data directory", {"Node data directory: " + node_.text("db_dir")});
     section("Config files", node_.words("config_files"));
@@ -96,19 +117,24 @@ class NodeStatus {
     section("Basics", {"Cluster name: " + overview_.text("cluster_name")});
     section("Disk Nodes", members(/*only_running=*/false));
     section("Running Nodes", members(/*only_running=*/true));
-    section("Versions", {name_ + ": " + product()});
+    std::vector<std::string> versions;
+    for (const JsonFields& node : nodes_) {
+      if (node.has("uptime"))
+        versions.push_back(node.text("name") + ": Leveret " + version_of(node));
+    }
+    section("Versions", versions);
     section("Alarms", alarm_lines());
     section("Network Partitions", {});
     print_listeners();
   }
 
   void write_ports(JsonWriter& out) const {
-    write_listeners(out.field("result", "ok"), "listeners");
+    write_listeners(out.field("result", "ok"), "listeners", node_);
   }
 
   void print_listeners() const {
     std::vector<std::string> lines;
-    for (const JsonFields& it : overview_.objects("listeners"))
+    for (const JsonFields& it : listeners_of(node_))
       lines.push_back(fmt::format("Interface: {}, port: {}, protocol: {}, purpose: {}",
                                   it.text("ip_address"), it.integer("port"), it.text("protocol"),
                                   purpose(it)));
@@ -149,16 +175,23 @@ class NodeStatus {
     return names;
   }
 
-  std::string product() const { return "Leveret " + overview_.text("product_version"); }
+  // A broker of 0.4.0 has these two only in its overview.
+  std::string version_of(const JsonFields& node) const {
+    return (node.has("product_version") ? node : overview_).text("product_version");
+  }
+  Rows listeners_of(const JsonFields& node) const {
+    return (node.has("listeners") ? node : overview_).objects("listeners");
+  }
+
   std::int64_t total(const char* of) const { return overview_.object("object_totals").integer(of); }
   std::string gigabytes(const char* key) const {
     return fmt::format("{:.4f} gb", static_cast<double>(node_.integer(key)) / 1e9);
   }
 
-  void write_versions(JsonWriter& out) const {
-    for (const char* key :
-         {"rabbitmq_version", "erlang_version", "product_name", "product_version"})
+  void write_versions(JsonWriter& out, const JsonFields& node) const {
+    for (const char* key : {"rabbitmq_version", "erlang_version", "product_name"})
       out.field(key, overview_.find(key));
+    out.field("product_version", version_of(node));
   }
 
   void write_alarms(JsonWriter& out) const {
@@ -169,15 +202,15 @@ class NodeStatus {
     });
   }
 
-  void write_listeners(JsonWriter& out, std::string_view field) const {
-    out.objects(field, overview_.objects("listeners"), [&](const JsonFields& it) {
+  void write_listeners(JsonWriter& out, std::string_view field, const JsonFields& node) const {
+    out.objects(field, listeners_of(node), [&](const JsonFields& it) {
       for (const char* key : {"node", "port", "protocol"}) out.field(key, it.find(key));
       out.field("interface", it.find("ip_address")).field("purpose", purpose(it));
     });
   }
 
   const Rows nodes_;
-  const JsonFields node_;  // the node that runs the broker: the leader, in a cluster
+  const JsonFields node_;
   const JsonFields overview_;
   const std::size_t vhosts_;
   const Rows flags_;
