@@ -39,6 +39,7 @@ def test_monitoring_sees_every_node_also_during_failures(cluster):
         check_metrics(node)
     assert follower.api("nodes")[0]["name"] == f"rabbit@{leader.name}"
     assert sum(node.metrics().get("rabbitmq_queue_messages", 0) for node in cluster.nodes) == 1
+    assert float(follower.ctl("list_queues", "consumer_capacity").split()[-1]) == 0
     assert len(json.loads(follower.ctl("cluster_status", "--formatter", "json"))["versions"]) == 3
 
     leader.ctl("set_cluster_name", "renamed")

@@ -105,7 +105,7 @@ CommandGroup queue_commands() {
            "memory durable auto_delete exclusive arguments type state policy operator_policy "
            "leader messages_ram message_bytes_ready message_bytes_unacknowledged "
            "head_message_timestamp consumer_utilisation effective_policy_definition segments "
-           "first_offset next_offset offset_lag",
+           "first_offset next_offset offset_lag consumer_capacity",
        .announcement = "Timeout: {t}.0 seconds ...\nListing queues for vhost {v}",
        .run = column_list_handler("queues/{v}")},
       {.usage = "list_exchanges [COLUMN...]",
