@@ -33,7 +33,7 @@ RUN apt-get update -qq && \
     install -d /etc/leveret /opt/rabbitmq/sbin && \
     install -d -o leveret -g leveret /etc/rabbitmq /etc/rabbitmq/conf.d && \
     install -d -o leveret -g leveret -m 1777 /var/lib/leveret /var/lib/rabbitmq /var/lib/rabbitmq/mnesia \
-      /var/log/rabbitmq
+      /var/log/rabbitmq /bitnami/rabbitmq/mnesia
 COPY docker/entrypoint.sh /usr/local/bin/leveret-entrypoint
 COPY --from=build /src/build/release/server/leveret /src/build/release/server/leveretctl /usr/local/bin/
 COPY --from=build /src/build/release/server/engine-licences.txt /usr/share/doc/leveret/

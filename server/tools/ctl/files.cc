@@ -45,7 +45,9 @@ std::string find_data_directory() {
   // These are the places that docker/entrypoint.sh knows.
   for (const std::string& place : std::vector<std::string>{
            configured_data_directory(), usual, "/var/lib/leveret", "/var/lib/leveret/leveret",
-           "/var/lib/rabbitmq", "/var/lib/rabbitmq/leveret", "/var/lib/rabbitmq/mnesia/leveret"}) {
+           "/var/lib/rabbitmq", "/var/lib/rabbitmq/leveret", "/var/lib/rabbitmq/mnesia/leveret",
+           "/bitnami/leveret", "/bitnami/rabbitmq/leveret", "/bitnami/rabbitmq/mnesia/leveret",
+           "/opt/bitnami/rabbitmq/.rabbitmq/mnesia/leveret"}) {
     if (!place.empty() && server::may_have_control_file(place)) return place;
   }
   return usual;

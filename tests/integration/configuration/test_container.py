@@ -133,17 +133,21 @@ def test_a_typo_that_was_never_loaded_fails_the_check_but_not_the_probe(tmp_path
 
 
 @pytest.mark.parametrize(("files", "chosen"), [
+    (["bitnami/rabbitmq/mnesia/mounted"], "bitnami/rabbitmq/mnesia/leveret"),
+    (["bitnami/rabbitmq/mnesia/mounted", "leveret/FORMAT"], "leveret"),
+    (["bitnami/rabbitmq/mnesia/leveret/FORMAT"], "bitnami/rabbitmq/mnesia/leveret"),
     ([], "rabbitmq/leveret"), (["leveret/notes.txt", "rabbitmq/leveret/FORMAT"], "rabbitmq/leveret"),
     (["leveret/FORMAT"], "leveret"), (["rabbitmq/FORMAT"], "rabbitmq"),
     (["leveret/FORMAT", "rabbitmq/leveret/FORMAT"], None)])
 def test_the_entry_point_finds_the_data(tmp_path, files, chosen):
     mocks = {"bin/id": "echo 999", "bin/leveret": 'echo "$LEVERET_DATA_DIR"',
-             "bin/mountpoint": '[ "${2##*/}" = rabbitmq ]'}
+             "bin/mountpoint": '[ -e "$2/mounted" ] || { [ "$2" = ./rabbitmq ] && [ ! -d bitnami ]; }'}
     for name in [*files, *mocks]:
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text("#!/bin/sh\n" + mocks.get(name, ""))
         (tmp_path / name).chmod(0o755)
     script = (Path(__file__).parents[3] / "docker/entrypoint.sh").read_text().replace("/var/lib/", "./")
+    script = script.replace(" /bitnami", " ./bitnami").replace(" /opt/", " ./opt/")
     result = subprocess.run(["sh", "-c", script], env={"PATH": f"{tmp_path}/bin:/usr/bin:/bin"}, cwd=tmp_path,
                             capture_output=True, text=True, timeout=60, check=False)
     assert (result.returncode, result.stdout) == ((0, f"./{chosen}\n") if chosen else (1, ""))
