@@ -14,7 +14,43 @@ namespace leveret::cluster {
 
 using replication::must, replication::ReplicaError;
 
+namespace {
+
+void explain_wait(const StatusHeartbeat& own, PeerTable& peers) {
+  // Nodes that start together find each other in this time.
+  constexpr std::uint64_t kQuietMs = 2000;
+  if (own.uptime_ms < kQuietMs) return;
+  const std::vector<const Peer*> heard = peers.all();
+  if (std::ranges::any_of(heard, [](const Peer* it) { return it->status.cluster_id != 0; })) {
+    const auto admits = [&own](const Peer* it) {
+      return it->status.is_leader || it->status.members.find(own.self.id) != nullptr;
+    };
+    if (!own.joins_by_itself || own.has_data || std::ranges::any_of(heard, admits)) return;
+    return peers.warn_once(
+        "this node waits until the cluster has a leader that adds it. If most members have lost "
+        "their data, stop a remaining one and run `leveret cluster recover --from-this-node` "
+        "there");
+  }
+  std::vector<std::string> absent;
+  for (const Member& member : own.members.all) {
+    if (member.name != own.self.name && peers.find_unjoined(member.name) == nullptr)
+      absent.push_back(member.address);
+  }
+  if (absent.empty()) return;
+  peers.warn_once(fmt::format(
+      "a new cluster needs all of its nodes, and this one waits for {}. Such a node may be "
+      "stopped, be unreachable, or have another {}",
+      fmt::join(absent, ", "),
+      own.joins_by_itself
+          ? "Erlang cookie. It may also still run RabbitMQ, or be a separate broker with data; see "
+            "its log. Pods need podManagementPolicy: Parallel, and DNS names before they are ready"
+          : "secret"));
+}
+
+}  // namespace
+
 std::optional<Members> first_members(const StatusHeartbeat& own, PeerTable& peers) {
+  explain_wait(own, peers);
   for (const Peer* peer : peers.all()) {
     if (peer->status.cluster_id != 0) return std::nullopt;
   }

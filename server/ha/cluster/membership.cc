@@ -20,6 +20,30 @@ void propose_members(NodeContext& node, std::vector<Member> all) {
                            replication::make_payload(replication::encode(members))});
 }
 
+// A node that has lost its data has a new id. Its former self is removed first, which only a
+// majority without it can commit, so no committed entry depends on the lost disk.
+void admit_new_node(NodeContext& node) {
+  for (const Peer* peer : node.peers.all()) {
+    const StatusHeartbeat& heard = peer->status;
+    if (!heard.joins_by_itself || heard.cluster_id != 0 || heard.has_data || heard.is_leaving)
+      continue;
+    const Member* former = node.consensus->members().find(heard.self.name);
+    if (former != nullptr &&
+        (former->id == node.hard_state.id || node.peers.find(former->id) != nullptr))
+      continue;
+    const bool replaces = former != nullptr;
+    const replication::Command command{.name = heard.self.name, .forced = true};
+    const std::string refusal = replaces ? remove_member(node, command) : add_member(node, command);
+    if (refusal.empty()) {
+      if (replaces)
+        node.peers.warn_once(fmt::format(
+            "node {} has come back without its data, and joins as a new member", command.name));
+      return;
+    }
+    node.peers.warn_once(fmt::format("node {} cannot join yet: {}", command.name, refusal));
+  }
+}
+
 }  // namespace
 
 bool is_up_to_date(const NodeContext& node, const Member& member) {
@@ -139,7 +163,8 @@ void update_members(NodeContext& node) {
     propose_members(node, all);
     return;
   }
-  if (update_formats(node, &all)) propose_members(node, all);
+  if (update_formats(node, &all)) return propose_members(node, all);
+  admit_new_node(node);
 }
 
 }  // namespace leveret::cluster

@@ -27,7 +27,8 @@ bool disk_hangs_beside(const NodeContext& node, const Member& successor);
 // These two return the reason for refusing the command, or an empty string.
 std::string add_member(NodeContext& node, const replication::Command& command);
 std::string remove_member(NodeContext& node, const replication::Command& command);
-// Stores new formats or a new address, or makes a learner that has caught up a voter.
+// Stores new formats or a new address, or makes a learner that has caught up a voter. Otherwise it
+// admits a node that joins by itself.
 void update_members(NodeContext& node);
 
 }  // namespace leveret::cluster

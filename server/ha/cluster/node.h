@@ -59,6 +59,7 @@ class Node {
   // Tells the other nodes whether this node's broker accepts clients.
   void set_serving(bool serving);
   void set_preferred(std::string name) { context_.preferred = std::move(name); }
+  void set_joins_by_itself(bool joins) { context_.joins_by_itself = joins; }
   void set_disk_limit(std::uint64_t bytes) { context_.disk_limit = bytes; }
   void set_max_store_format(std::uint32_t format);
   void set_digests(std::vector<Digest> digests) { exchange_.set_digests(std::move(digests)); }

@@ -74,6 +74,7 @@ struct NodeContext {
   std::uint32_t store_format = 1, known_format = 1;  // of this node; see StatusHeartbeat
   std::optional<std::int64_t> time_offset_ms;        // of cluster_time() from now()
   bool is_own_address_confirmed = false;  // another node has reached this one at own_address()
+  bool joins_by_itself = false;           // see StatusHeartbeat
   bool has_data = false;  // the directory has data files, and the node has not joined a cluster
 };
 

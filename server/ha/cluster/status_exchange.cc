@@ -17,6 +17,7 @@ StatusHeartbeat StatusExchange::own_status() const {
   own.self = {node_.hard_state.id, node_.settings.node, node_.own_address()};
   own.incarnation = replica.incarnation();
   own.has_data = node_.has_data;
+  own.joins_by_itself = node_.joins_by_itself;
   own.base = replica.log().base();
   own.applied = replica.applied().log_id.index;
   own.applied_term = replica.applied().log_id.term;
@@ -206,7 +207,7 @@ bool StatusExchange::is_from_this_cluster(const std::string& route, const Status
 void StatusExchange::warn_about(const StatusHeartbeat& heard, bool is_non_member) {
   PeerTable& peers = node_.peers;
   const std::string& sender = heard.self.name;
-  if (is_non_member && heard.cluster_id == 0 &&
+  if (is_non_member && heard.cluster_id == 0 && !heard.joins_by_itself &&
       node_.consensus->members().find(sender) != nullptr) {
     peers.warn_once(
         fmt::format("node {0} has come back without its data, and is refused. On another node, run "
@@ -219,11 +220,16 @@ void StatusExchange::warn_about(const StatusHeartbeat& heard, bool is_non_member
     peers.warn_once(
         "this node has a single broker's data, and cannot join a cluster that has other data; "
         "empty its data directory");
-  } else if (wants_to_join && heard.members.find(node_.hard_state.id) == nullptr) {
+  } else if (wants_to_join && heard.members.find(node_.hard_state.id) == nullptr &&
+             !node_.joins_by_itself) {
     peers.warn_once(fmt::format(
         "this node is not a member of the cluster; it waits for `leveret cluster add {}`",
         node_.settings.node));
   }
+  if (node_.joins_by_itself && node_.consensus &&
+      heard.members.index > node_.consensus->members().index &&
+      heard.members.find(node_.hard_state.id) == nullptr)
+    peers.warn_once("this node was removed or replaced. To join again, empty its data directory");
   if (heard.is_leader && heard.digests != digests_) {
     peers.warn_once(
         fmt::format("the configuration of the leader, {}, differs from this node's in: {}", sender,
