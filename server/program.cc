@@ -26,6 +26,7 @@
 #include "server/ha/backup/restore.h"
 #include "server/ha/backup/watched_database.h"
 #include "server/ha/cluster/founding.h"
+#include "server/roles/cluster_formation.h"
 #include "server/roles/cluster_process.h"
 #include "server/roles/promotion.h"
 #include "server/roles/standby_process.h"
@@ -124,7 +125,11 @@ int serve(const Options& options) {
       leveret::server::plan_memory({}, leveret::server::available_memory()).watermark);
   leveret::server::start_logging();
   leveret::server::Signals signals;
+  const bool is_restart = std::getenv(leveret::config::kInputsVariable) != nullptr;
   auto configuration = load(options);
+  const leveret::server::ClusterFormation formation(
+      options, configuration, data_directory_of(configuration.settings), is_restart);
+  formation.apply(&configuration);
   if (!options.follow) require_engine(configuration.settings);
   const bool opens_listeners = options.container && leveret::server::opens_container_listeners(
                                                         data_directory_of(configuration.settings));
@@ -142,6 +147,7 @@ int serve(const Options& options) {
   spdlog::info("Leveret " LEVERET_VERSION " starts, configuration: {}",
                options.config_file.empty() ? "built-in" : options.config_file);
   for (const std::string& notice : configuration.notices) spdlog::warn("{}", notice);
+  if (formation.is_node()) spdlog::info("{}", formation.describe());
   // All files from here on are data: messages, and hashes of passwords.
   umask(S_IRWXG | S_IRWXO);
   const leveret::server::DataDirectory data_directory(
@@ -154,8 +160,9 @@ int serve(const Options& options) {
   configuration.as_read = leveret::config::identity_of(configuration, clock.wall_ms());
   const leveret::server::ConfigurationSource source{
       options.config_file,
-      [options, place_listeners](leveret::config::Configuration* fresh) {
+      [options, formation, place_listeners](leveret::config::Configuration* fresh) {
         leveret::server::apply_overrides(options, fresh);
+        formation.apply(fresh);
         place_listeners(fresh);
       },
       as_read, options.watches_config};
@@ -165,8 +172,9 @@ int serve(const Options& options) {
     if (!configuration.settings.cluster)
       return serve_alone(std::move(configuration), source, clock, signals, options.force_promote);
     if (options.force_promote) spdlog::warn("--force-promote has no effect on a node of a cluster");
+    formation.store();
     leveret::server::ClusterProcess(std::move(configuration), source, options.arguments, clock,
-                                    signals)
+                                    signals, /*joins_by_itself=*/formation.is_node())
         .run();
   } catch (const leveret::replication::ReplicaError& error) {
     throw std::runtime_error("data directory " + data_directory.path() + ": " + error.what());
@@ -174,7 +182,10 @@ int serve(const Options& options) {
 }
 
 int recover(const Options& options) {
-  const leveret::config::Settings settings = load(options).settings;
+  auto configuration = load(options);
+  const leveret::config::Settings& settings = configuration.settings;
+  leveret::server::ClusterFormation(options, configuration, data_directory_of(settings))
+      .apply(&configuration);
   umask(S_IRWXG | S_IRWXO);
   const leveret::server::DataDirectory directory(
       settings.data_dir.empty() ? leveret::server::default_data_directory() : settings.data_dir,
@@ -238,9 +249,27 @@ void become_image_user() {
     std::fputs("not checked: whether the user leveret can read the files\n", stderr);
 }
 
+void check_formation(const Options& options, leveret::config::Configuration* configuration) {
+  // `docker exec` does not run the entry point, which names the data directory.
+  std::string directory = configuration->settings.data_dir;
+  try {
+    if (directory.empty())
+      directory = options.container ? leveret::ctl::find_data_directory()
+                                    : leveret::server::default_data_directory();
+  } catch (const leveret::server::DataDirectoryError&) {
+    directory = "/nonexistent";  // a user without a home can still check a file
+  }
+  const leveret::server::ClusterFormation formation(options, *configuration, directory);
+  formation.apply(configuration);
+  if (formation.is_node()) fmt::print(stderr, "{}\n", formation.describe());
+}
+
 int check_config(const Options& options) {
   if (options.container) become_image_user();
   auto configuration = load_for_check(options);
+  // These checks run on other machines, which have neither the node's name nor its cookie.
+  if (options.route_tests.empty() && !options.without_secrets)
+    check_formation(options, &configuration);
   leveret::server::ConfiguredRoutes routes(configuration);
   for (const std::string& refusal : routes.refusals()) configuration.notices.push_back(refusal);
   for (const std::string& notice : configuration.notices) {

@@ -50,6 +50,19 @@ void read_definitions_path(std::string_view value, ErlangSetting* setting) {
     setting->definitions_path = token.substr(1, token.size() - 2);
 }
 
+// `value` is {[NODE, ...], disc} or only the list, and may be followed by other text.
+void read_cluster_nodes(std::string_view value, ErlangSetting* setting) {
+  if (setting->application != "rabbit" || setting->key != "cluster_nodes") return;
+  std::string_view token = take_erlang_token(&value);
+  if (token == "{") token = take_erlang_token(&value);
+  while (token == "[" || token == ",") {
+    const std::string_view node = take_erlang_token(&value);
+    if (node.find('@') == node.npos) return;
+    setting->nodes.emplace_back(node);
+    token = take_erlang_token(&value);
+  }
+}
+
 }  // namespace
 
 std::vector<ErlangSetting> settings_of_erlang_file(std::string_view text) {
@@ -67,7 +80,10 @@ std::vector<ErlangSetting> settings_of_erlang_file(std::string_view text) {
                                  take_erlang_token(&rest) == "[" && take_erlang_token(&rest) == "]";
       settings.push_back({application, std::string(token), is_empty_list});
       rest = text;
-      if (take_erlang_token(&rest) == ",") read_definitions_path(rest, &settings.back());
+      if (take_erlang_token(&rest) == ",") {
+        read_definitions_path(rest, &settings.back());
+        read_cluster_nodes(rest, &settings.back());
+      }
     }
     opens_tuple = token == "{";
     if (token == "{" || token == "[") ++depth;
@@ -88,6 +104,7 @@ std::vector<ErlangSetting> settings_of_erlang_arguments(std::string_view text) {
     } else if (std::all_of(word.begin(), word.end(), is_atom_letter) && i + 1 < words.size()) {
       settings.push_back({application, word, words[i + 1] == "[]"});
       read_definitions_path(words[i + 1], &settings.back());
+      read_cluster_nodes(words[i + 1], &settings.back());
     }
   }
   return settings;

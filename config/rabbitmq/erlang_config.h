@@ -4,15 +4,16 @@
 #include <string_view>
 #include <vector>
 
-// RabbitMQ's settings as Erlang terms. Leveret applies only load_definitions. It finds the names of
-// the others, so that it can refuse to start without one that restricts access.
+// RabbitMQ's settings as Erlang terms. Leveret applies only load_definitions and cluster_nodes. It
+// finds the names of the others, so that it can refuse to start without one that restricts access.
 namespace leveret::config {
 
 struct ErlangSetting {
   std::string application;
   std::string key;
-  bool is_empty_list = false;         // its value is []
-  std::string definitions_path = {};  // of load_definitions; empty if it is not a plain string
+  bool is_empty_list = false;           // its value is []
+  std::string definitions_path = {};    // of load_definitions; empty if it is not a plain string
+  std::vector<std::string> nodes = {};  // of cluster_nodes
 
   bool operator==(const ErlangSetting&) const = default;
 };

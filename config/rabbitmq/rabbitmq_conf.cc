@@ -246,19 +246,6 @@ void convert_message_defaults(ConfSettings& conf, YamlNode* root) {
   }
 }
 
-// True: there are such keys. Helm charts write them for a single node too, so only a list of
-// several nodes proves that the file expects a cluster.
-bool check_cluster_formation(ConfSettings& conf) {
-  const ConfSettings::List nodes = conf.take_all("cluster_formation.classic_config.nodes.");
-  for (const ConfSetting* node : nodes) {
-    if (node->value == nodes.front()->value) continue;
-    conf.fail(*node,
-              "names a second node, but these keys form no cluster, so each node would be a "
-              "separate broker. Use the section `cluster` of a YAML file, or remove the keys.");
-  }
-  return !conf.take_all("cluster_formation.").empty();
-}
-
 // Text from a web page often has them. They are not removed, because a password may be in use.
 void note_unusual_spaces(ConfSettings& conf) {
   for (const ConfSetting* setting : conf.rest()) {
@@ -309,7 +296,7 @@ RabbitmqConf parse_rabbitmq_conf(const std::string& text, const std::string& nam
   conf_copy(&result.root, "metrics.per_object", conf.take("prometheus.return_per_object_metrics"));
   if (const ConfSetting* path = conf.take("prometheus.path")) result.metrics_path = path->value;
   if (const ConfSetting* given = conf.take("cluster_name")) result.cluster_name = given->value;
-  result.has_cluster_formation = check_cluster_formation(conf);
+  conf.take_all("cluster_formation.");  // see peer_discovery.h
   result.vhost_defaults = read_vhost_defaults(conf);
   report_leftovers(conf);
   result.variables = conf.variables();

@@ -28,7 +28,6 @@ struct RabbitmqConf {
   VhostDefaults vhost_defaults;
   std::string cluster_name;
   std::string metrics_path;
-  bool has_cluster_formation = false;
   bool lists_anonymous = false;  // in auth_mechanisms
 };
 

@@ -133,12 +133,6 @@ void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
   result->settings.cluster_name = conf.cluster_name;
   result->settings.amqp10.anonymous_is_local = !conf.lists_anonymous;
   result->settings.metrics.second_path = split_words(conf.metrics_path, "/");
-  if (conf.has_cluster_formation) {
-    result->add_finding("setting_ignored",
-                        "cluster_formation in " + name +
-                            " forms no cluster, so each replica is a separate broker. Remove these "
-                            "keys, or use the section `cluster` of a YAML file");
-  }
   settle_default_user(conf, name, result);
   for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
     for (Listener& listener : http->listeners) listener.beside_amqp = listener.address.empty();
@@ -147,12 +141,15 @@ void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
     listener.beside_amqp = listener.address.empty();
 }
 
-void note_cluster(const YamlFields& top, Configuration* result) {
+void note_digests(const YamlFields& top, Configuration* result) {
   for (const YamlKey& key : yaml_keys::kTop.keys) {
     const auto section = top.find(key.name);
     if (section && (key.forms & YamlKey::kPerNode) == 0)
       result->digests[std::string(key.name)] = digest_of(section->node());
   }
+}
+
+void note_cluster(const YamlFields& top, Configuration* result) {
   if (const std::string& name = result->settings.cluster->preferred; !name.empty())
     result->digests["cluster.prefer"] = digest_of(YamlNode(), name);
   if (result->settings.cluster->nodes.size() % 2 == 0) {
@@ -245,6 +242,8 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   note_unused_proxy(top, &result);
   for (const YamlEntry& it : root.entries)
     result.sections[it.key] = summarise_section(it.key, it.value);
+  // A rabbitmq.conf may get its section `cluster` later.
+  if (result.settings.cluster || conf) note_digests(top, &result);
   if (result.settings.cluster) note_cluster(top, &result);
   shorten(&result.notices);
   return result;

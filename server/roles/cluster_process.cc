@@ -23,8 +23,9 @@ namespace leveret::server {
 
 ClusterProcess::ClusterProcess(config::Configuration configuration, ConfigurationSource source,
                                std::vector<std::string> arguments, const Clock& clock,
-                               Signals& signals)
+                               Signals& signals, bool joins_by_itself)
     : arguments_(std::move(arguments)),
+      joins_by_itself_(joins_by_itself),
       clock_(clock),
       signals_(signals),
       configuration_(std::move(configuration), std::move(source), clock),
@@ -54,6 +55,7 @@ ClusterProcess::ClusterProcess(config::Configuration configuration, Configuratio
   node_.set_digests(configuration_.summary().digests);
   node_.set_disk_limit(Alarms::disk_limit_of(settings_.limits));
   node_.set_max_store_format(settings_.max_store_format);
+  node_.set_joins_by_itself(joins_by_itself);
   node_.set_started_at(clock.now_ms() - process_age_ms());
   loops_.identity().set(node_.identity());
   sockets_.set_space_lender([this](const auto& write) {
@@ -97,7 +99,9 @@ void ClusterProcess::run() {
   log_of(LogArea::kCluster)
       .info("node {} of the cluster {} listens for other nodes on {}", cluster.node, cluster.name,
             loops_.listen(cluster.listen));
-  if (cluster.proxies_clients) sockets_.open_for_clients();
+  // Clients are already waiting at the ports that a former leader has kept open.
+  if (cluster.proxies_clients && (!joins_by_itself_ || has_inherited_listeners()))
+    open_client_ports();
   sockets_.open({Service::kMetrics, Service::kLocal});
   close_inherited_listeners();
   sockets_.start();
@@ -150,7 +154,7 @@ Broker& ClusterProcess::start_broker(const std::shared_ptr<cluster::ClusterDisk>
   TlsFiles tls_files;
   call_on(loops_.ports_loop(), [&](Loop&) {
     try {
-      if (!settings_.cluster->proxies_clients) sockets_.open_for_clients();
+      open_client_ports();
     } catch (const std::runtime_error& error) {
       problem = error.what();
     }
@@ -234,7 +238,27 @@ void ClusterProcess::update_leader() {
   const std::string target = node_.serving_target();
   forwarder_.set_leader(target);
   if (target.empty() || has_logged_startup_) return;
+  const auto is_ready = [this](const replication::PeerStatus& it) {
+    return it.name == settings_.cluster->node && it.votes && it.is_current;
+  };
+  if (joins_by_itself_ && std::ranges::none_of(node_.status().peers, is_ready)) return;
   has_logged_startup_ = true;
+  on_ports_loop([this] { complete_startup(); });
+}
+
+void ClusterProcess::open_client_ports() {
+  if (!std::exchange(has_client_ports_, true)) sockets_.open_for_clients();
+}
+
+void ClusterProcess::complete_startup() {
+  if (joins_by_itself_ && lifecycle_.phase() == NodeLifecycle::Phase::kFollowing) {
+    try {
+      open_client_ports();
+      sockets_.start();
+    } catch (const std::runtime_error& error) {
+      return loops_.env().post([this, what = std::string(error.what())] { on_failed(what); });
+    }
+  }
   spdlog::info("Server startup complete");
 }
 

@@ -34,8 +34,11 @@ class ClusterProcess {
  public:
   // The data directory must be locked. `arguments` are the program's own, for the restart. Throws
   // std::runtime_error.
+  // `joins_by_itself`: see StatusHeartbeat. Such a node also keeps its client ports closed until it
+  // votes and has caught up, because RabbitMQ's set-ups take an open port for readiness.
   ClusterProcess(config::Configuration configuration, ConfigurationSource source,
-                 std::vector<std::string> arguments, const Clock& clock, Signals& signals);
+                 std::vector<std::string> arguments, const Clock& clock, Signals& signals,
+                 bool joins_by_itself);
   // Runs only after a failed start.
   ~ClusterProcess();
 
@@ -66,6 +69,8 @@ class ClusterProcess {
 
   // These run on the loop of the listening ports.
   void accept(Service service, std::unique_ptr<Transport> transport);
+  void open_client_ports();  // only the first call has an effect; throws std::runtime_error
+  void complete_startup();
   void begin_serving();
   void accept_configuration(const config::Configuration& fresh);
   // `cause` begins a line of the log.
@@ -94,6 +99,7 @@ class ClusterProcess {
   ProgressWatch::Stall broker_stall() const;
 
   const std::vector<std::string> arguments_;
+  const bool joins_by_itself_;
   const Clock& clock_;
   Signals& signals_;
   NodeLifecycle lifecycle_;
@@ -114,6 +120,7 @@ class ClusterProcess {
   std::atomic<bool> has_broker_stopped_{false};
 
   // Only the loop of the listening ports uses these.
+  bool has_client_ports_ = false;
   bool has_stop_signal_ = false;
   bool drains_own_clients_ = false;
   // Only the replica's thread uses these.

@@ -53,8 +53,8 @@ void Registry::seed(const config::Configuration& configuration,
     store_federation_name(name, &wanted);
   }
   if (const auto& cluster = configuration.settings.cluster;
-      cluster && stored_name_of_cluster(wanted) != cluster->name &&
-      !is_data_disk_full(configuration.settings))
+      cluster && configuration.settings.cluster_name.empty() &&
+      stored_name_of_cluster(wanted) != cluster->name && !is_data_disk_full(configuration.settings))
     store_name_of_cluster(cluster->name, &wanted);
   if (config::adopt_changes(file, wanted, &state)) return;
   replace_made(state.made);

@@ -92,9 +92,11 @@ void add_findings_of_loading(std::vector<Finding>& all, const BrokerContext& nod
                                 {{"reason", reason}}));
   }
   const auto findings = node.configuration_findings.get();
-  for (const config::ConfigurationFinding& it : *findings)
-    all.push_back(setup_finding(Severity::kWarning, it.trouble, "node", {"", node.name},
-                                {{"reason", it.text}}));
+  for (const config::ConfigurationFinding& it : *findings) {
+    const bool loses_messages = std::string_view(it.trouble) == "separate_broker";
+    all.push_back(setup_finding(loses_messages ? Severity::kAlarm : Severity::kWarning, it.trouble,
+                                "node", {"", node.name}, {{"reason", it.text}}));
+  }
 }
 
 void add_left_objects(std::vector<Finding>& all, const BrokerContext& node) {

@@ -13,7 +13,9 @@ std::string BrokerContext::cluster_name() const {
       catalog->parameters.get({"", config::ParameterDefinition::kGlobal, "cluster_name"});
   const auto value = set == nullptr ? std::nullopt : protocol::FieldTable(set->value).find("value");
   if (value && value->string()) return std::string(value->payload);
-  if (started_with.cluster) return started_with.cluster->name;
+  if (started_with.cluster)
+    return started_with.cluster_name.empty() ? started_with.cluster->name
+                                             : started_with.cluster_name;
   if (std::string former = stored_name_of_cluster(*catalog); !former.empty()) return former;
   const std::string generated = generated_cluster_name(*catalog);
   return generated.empty() ? name : generated;

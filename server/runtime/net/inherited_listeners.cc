@@ -48,6 +48,12 @@ int take_inherited_listener(const boost::asio::ip::tcp::endpoint& endpoint) {
   return found ? found.mapped() : -1;
 }
 
+bool has_inherited_listeners() {
+  InheritedListeners& all = inherited_listeners();
+  const Lock lock(all.mutex);
+  return !all.descriptors.empty();
+}
+
 void close_inherited_listeners() {
   InheritedListeners& all = inherited_listeners();
   const Lock lock(all.mutex);

@@ -12,6 +12,8 @@ inline constexpr const char* kListenersVariable = "LEVERET_INHERITED_LISTENERS";
 
 // Returns the descriptor that listens there, which the caller then owns, or -1.
 int take_inherited_listener(const boost::asio::ip::tcp::endpoint& endpoint);
+// Whether there are any that nobody has taken.
+bool has_inherited_listeners();
 // Closes those that nobody has taken.
 void close_inherited_listeners();
 

@@ -105,7 +105,9 @@ void note_without_effect(const config::Configuration& configuration,
                          std::vector<std::string>* notices) {
   for (const auto& [name, cure] : kWithoutEffect) {
     if (has_text(std::getenv(name)) && !has_word(followed, name)) {
-      notices->push_back(std::string(name) + " has no effect: " + cure);
+      const bool has_cookie = has_word(split_words(std::getenv(name), " \t\r\n"), "-setcookie");
+      notices->push_back(std::string(name) + " has no effect" +
+                         (has_cookie ? " apart from -setcookie: " : ": ") + cure);
     }
   }
   if (!configuration.users_configured) return;

@@ -253,8 +253,7 @@ void apply_surroundings(const Options& options, config::Configuration* configura
   if (options.container) note_unloaded_files(options, configuration);
   for (config::VhostDefinition& vhost : configuration->definitions.vhosts)
     configuration->vhost_defaults.add_limits(&vhost);
-  std::string main_file = configuration->from_rabbitmq_conf ? options.config_file : "";
-  if (options.container && options.config_file.empty()) main_file = config::usual_rabbitmq_conf();
+  const std::string main_file = rabbitmq_main_file(options, *configuration);
   // In an image, `rabbitmq-plugins enable` also counts beside Leveret's own configuration.
   const config::EnabledPlugins plugins = config::read_enabled_plugins(
       main_file.empty() && options.container ? config::usual_rabbitmq_conf() : main_file);
@@ -437,6 +436,11 @@ LEVERET_DEFAULT_VHOST define one. The same names with RABBITMQ_ also work. With 
 a variable names a file that contains the value.
 SIGUSR1 reopens the log files.
 )";
+}
+
+std::string rabbitmq_main_file(const Options& options, const config::Configuration& configuration) {
+  if (options.container && options.config_file.empty()) return config::usual_rabbitmq_conf();
+  return configuration.from_rabbitmq_conf ? options.config_file : "";
 }
 
 void apply_overrides(const Options& options, config::Configuration* configuration) {

@@ -67,4 +67,8 @@ const char* help_text();
 // only where the file has no key that says something else.
 void apply_overrides(const Options& options, config::Configuration* configuration);
 
+// The rabbitmq.conf of the RabbitMQ that this process replaces. In a container it need not exist.
+// Empty if the process has Leveret's own configuration.
+std::string rabbitmq_main_file(const Options& options, const config::Configuration& configuration);
+
 }  // namespace leveret::server

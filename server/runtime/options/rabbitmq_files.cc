@@ -62,13 +62,16 @@ void refuse_restrictions(const std::string& source,
 void check_erlang_sources(const std::string& main_file, config::Configuration* configuration) {
   const auto loaded = config::find_erlang_definitions(main_file);
   for (config::ErlangSource& source : config::read_erlang_sources(main_file)) {
-    const auto applied = std::erase_if(source.settings, [&](const config::ErlangSetting& it) {
-      return configuration->from_rabbitmq_conf && loaded && it.definitions_path == loaded->path;
+    std::string applied;
+    std::erase_if(source.settings, [&](const config::ErlangSetting& it) {
+      const bool applies = !it.nodes.empty() || (configuration->from_rabbitmq_conf && loaded &&
+                                                 it.definitions_path == loaded->path);
+      if (applies) applied += (applied.empty() ? " apart from " : " and ") + it.key;
+      return applies;
     });
     refuse_restrictions(source.name, source.settings, configuration);
-    if (source.settings.empty() || (!source.is_file && applied == 0)) continue;
-    configuration->notices.push_back(source.name + " has no effect" +
-                                     (applied > 0 ? " apart from load_definitions" : "") +
+    if (source.settings.empty() || (!source.is_file && applied.empty())) continue;
+    configuration->notices.push_back(source.name + " has no effect" + applied +
                                      ": move its settings to rabbitmq.conf");
   }
 }
