@@ -21,7 +21,8 @@ class Replica(Node):
 
     def set_up(self, text, **variables):
         self.config.write_text(
-            f"listeners.tcp.1 = {self.host}:{self.ports['amqp']}\nloopback_users = none\ncluster_name = My shop\n{text}")
+            f"listeners.tcp.1 = {self.host}:{self.ports['amqp']}\nloopback_users = none\n"
+            f"cluster_name = My shop\n{text}")
         variables = {"NODENAME": f"rabbit@{self.host}", "ERLANG_COOKIE": COOKIE, **variables}
         self.prefix = ["env", f"HOME={self.directory}", f"LEVERET_DATA_DIR={self.data}",
                        *(f"RABBITMQ_{name}={value}" for name, value in variables.items())]
