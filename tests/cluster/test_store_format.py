@@ -66,6 +66,7 @@ def test_max_store_format_holds_the_format_until_a_reload_removes_it(daemon):
     broker = daemon("single").configure(f"max_store_format: current\n{PAGES}").start().wait_log("startup complete")
     eventually(lambda: page_a_fan_out(broker))
     assert page_a_fan_out(broker) == broker.status()["store_format"] == 1 and "store format is 1" in broker.output()
+    assert "Store format: 1" in broker.ctl("status")
     broker.configure(PAGES).ctl("reload")
     eventually(lambda: (page_a_fan_out(broker) or 1) > 1 and broker.status()["store_format"] > 1)
 

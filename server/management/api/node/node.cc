@@ -211,7 +211,7 @@ void write_node(JsonWriter& out, const Call& call, const NodeState& state,
   write_common(out, node);
   write_contexts(out, call, figures, /*with_node=*/false);
   write_node_listeners(out, figures);
-  out.field("product_version", figures.version);
+  out.field("product_version", figures.version).field("store_format", node.store.store().format());
   out.field("uptime", figures.uptime_ms).field("os_pid", std::to_string(figures.pid));
   out.field("processors", figures.processors).field("loops", figures.loops).field("run_queue", 0);
   out.field("proc_used", figures.threads)

@@ -825,6 +825,7 @@ Node:
   name: string
   running: boolean Whether the node is reachable. A node that is down, or that follows and runs 0.4.0, has no figures.
   product_version: string
+  store_format: integer The format that a release must read to open the data.
   listeners: *listeners
   uptime: integer In milliseconds.
   os_pid: string

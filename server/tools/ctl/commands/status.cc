@@ -36,6 +36,7 @@ class NodeStatus {
 
   void write_node(JsonWriter& out) const {
     write_versions(out, node_);
+    out.field("store_format", node_.find("store_format"));
     out.field("uptime", node_.integer("uptime") / 1000)
         .field("pid", node_.integer("os_pid"))
         .field("os", "Linux")
@@ -97,7 +98,10 @@ class NodeStatus {
                         "RabbitMQ version: " + node_.text("rabbitmq_version"),
                         "Node name: " + name_, "Event loops: " + cell_text(node_, "loops")});
     section("Plugins", node_.words("enabled_plugins"));
-    section("Data directory", {"Node data directory: " + node_.text("db_dir")});
+    std::vector<std::string> data{"Node data directory: " + node_.text("db_dir")};
+    if (node_.has("store_format"))
+      data.push_back("Store format: " + cell_text(node_, "store_format"));
+    section("Data directory", data);
     section("Config files", node_.words("config_files"));
     section("Log file(s)", node_.words("log_files"));
     section("Alarms", alarm_lines());
