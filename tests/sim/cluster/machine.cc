@@ -48,6 +48,7 @@ void Machine::start() {
                 shared_.clock.now_ms() + static_cast<MonotonicMs>(below(shared_.random, 300));
           },
           [this] { shared_.pass_time(*this); }});
+  own.node->set_joins_by_itself(joins_by_itself);
 }
 
 void Machine::receive(Network::Packet packet) {

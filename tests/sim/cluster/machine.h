@@ -62,6 +62,7 @@ class Machine {
   bool has_rotted = false;
   bool disk_may_fill = false;
   bool may_be_superseded = false;
+  bool joins_by_itself = false;
   int refusals = 0;  // how often the node has refused to run because it is superseded
 
  private:

@@ -224,6 +224,7 @@ void World::rot(Machine& machine) {
     trace("%s loses its disk", machine.name().c_str());
     wiped_id_ = member->id;
     wiped_ = &machine;
+    machine.joins_by_itself = chance(50);
     machine.kill(some_ms(1000));
     machine.disk->crash_after(0);
     for (const std::string& name : must(machine.disk->list())) must(machine.disk->remove(name));
@@ -295,6 +296,7 @@ void World::operate() {
       wiped_ = nullptr;
       return;
     }
+    if (wiped_->joins_by_itself) return;
     command = {known == nullptr ? Command::Type::kAdd : Command::Type::kRemove, wiped_->name(), "",
                true};
   } else if (healed_) {
