@@ -17,7 +17,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 FIRST_RELEASE = "a7facba"
 # Every file of this commit has passed clang-tidy and clippy. Move it forward to keep a run without caches short.
-LINTED_COMMIT = "8a33894"
+LINTED_COMMIT = "25ff2c39"
 # Holds an empty file for each input that has passed a linter. All checkouts share it.
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "leveret-lint"
 # Most of clang-tidy's time goes into library headers, so groups that include the same ones share a batch.
