@@ -90,7 +90,7 @@ void Broker::announce_stop() {
   if (drain_) return;
   drain_ = std::make_shared<ClientDrain>(control_loop(), std::nullopt,
                                          in_cluster() && store_ ? handover_limit_bytes() : 0);
-  if (!hands_over_) notify_systemd("STOPPING=1");
+  if (!hands_over_) notify_systemd_of_stop(configuration_.settings.drain_ms);
   if (sockets_) sockets_->stop();
 }
 

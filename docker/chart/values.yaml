@@ -92,7 +92,8 @@ nodeSelector: {}
 tolerations: []
 topologySpreadConstraints: []
 priorityClassName: ""
-terminationGracePeriodSeconds: 30
+# By default 25 more than shutdown.drain in `config`, and at least 30. A change of the result restarts the pods.
+terminationGracePeriodSeconds: null
 podAnnotations: {}
 podLabels: {}
 extraArgs: []

@@ -108,7 +108,7 @@ spec:
             periodSeconds: 1
             failureThreshold: 600
           readinessProbe:
-            httpGet: {path: /health/serving, port: metrics}
+            httpGet: {path: "/health/serving?or_founding=true", port: metrics}
             periodSeconds: 2
           # A node without a leader is alive, and a restart would not help it.
           livenessProbe:

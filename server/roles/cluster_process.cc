@@ -379,7 +379,7 @@ void ClusterProcess::follow_cluster_stop(const std::string& sender) {
 
 void ClusterProcess::shut_down(const std::string& cause) {
   spdlog::info("{}, shutting down", cause);
-  notify_systemd("STOPPING=1");
+  notify_systemd_of_stop(configuration_.current().settings.drain_ms);
   lifecycle_.request_exit();
   sockets_.stop();
   if (std::exchange(has_stop_signal_, true)) {

@@ -226,3 +226,12 @@ def test_the_alerts_of_a_release_select_only_its_pods():
 def test_a_mistake_in_the_values_stops_the_installation(values, error):
     done = helm(values, "template", "mq")
     assert done.returncode != 0 and error in done.stderr
+
+
+@pytest.mark.parametrize(("drain", "given", "seconds"), [
+    (None, None, 30), (0, None, 30), ("2m", None, 145), ("1 min 30.5 s", None, 116), ("90000ms", None, 115),
+    ("${DRAIN}", None, 325), ("2m", 40, 40)])
+def test_the_grace_period_follows_the_drain_unless_it_is_set(drain, given, seconds):
+    config = "" if drain is None else f"shutdown:\n  drain: {drain}\n"
+    pod = render(config=config, terminationGracePeriodSeconds=given)["StatefulSet/mq"]["spec"]["template"]["spec"]
+    assert pod["terminationGracePeriodSeconds"] == seconds

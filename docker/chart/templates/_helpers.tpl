@@ -37,6 +37,19 @@
 {{ if .Values.tlsSecretName }}15671{{ else }}15672{{ end }}
 {{- end }}
 
+{{/* The seconds that a pod needs to stop. If a variable sets shutdown.drain, the longest allowed drain counts. */}}
+{{- define "leveret.gracePeriod" -}}
+  {{- $section := (fromYaml .Values.config).shutdown }}
+  {{- $drain := get (ternary $section dict (kindIs "map" $section)) "drain" | toString | lower | replace "_" "" }}
+  {{- $drain = regexReplaceAll "ms|milli" $drain "k" | nospace }}
+  {{- $units := dict "k" 0.001 "s" 1 "m" 60 "h" 3600 "d" 86400 }}
+  {{- $seconds := 0 }}
+  {{- range regexFindAll "[0-9.]+[ksmhd]" $drain -1 }}
+    {{- $seconds = addf $seconds (mulf (regexFind "[0-9.]+" .) (get $units (trunc -1 .))) }}
+  {{- end }}
+  {{- ternary 300 (ceil $seconds) (contains "$" $drain) | add 25 | max 30 }}
+{{- end }}
+
 {{/* The listeners as a JSON array, with their defaults filled in. */}}
 {{- define "leveret.listeners" -}}
   {{- /* Plain, TLS, WebSocket, and WebSocket with TLS. */}}

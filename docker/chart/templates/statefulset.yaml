@@ -32,11 +32,12 @@ spec:
       {{- with include "leveret.serviceAccountName" . }}
       serviceAccountName: {{ quote . }}
       {{- end }}
-      {{- range $key, $value := pick .Values "priorityClassName" "topologySpreadConstraints" "terminationGracePeriodSeconds" }}
+      {{- range $key, $value := pick .Values "priorityClassName" "topologySpreadConstraints" }}
       {{- if $value }}
       {{ $key }}: {{ toJson $value }}
       {{- end }}
       {{- end }}
+      terminationGracePeriodSeconds: {{ default (include "leveret.gracePeriod" .) .Values.terminationGracePeriodSeconds | int }}
       affinity:
         {{- with .Values.affinity }}{{ toYaml . | nindent 8 }}{{ end }}
         {{- if not (hasKey .Values.affinity "podAntiAffinity") }}

@@ -1,6 +1,7 @@
 #include "server/runtime/process/service_notice.h"
 
 #include <cstdlib>
+#include <string>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -21,6 +22,13 @@ void notify_systemd(std::string_view state) {
   ::sendto(descriptor, state.data(), state.size(), MSG_NOSIGNAL,
            reinterpret_cast<const sockaddr*>(&address),
            static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size()));
+}
+
+void notify_systemd_of_stop(std::int64_t drain_ms) {
+  // For links, the last confirms, a handover and the store.
+  constexpr std::int64_t kAfterDrainMs = 60'000;
+  notify_systemd("STOPPING=1");
+  notify_systemd("EXTEND_TIMEOUT_USEC=" + std::to_string((drain_ms + kAfterDrainMs) * 1000));
 }
 
 std::int64_t watchdog_interval_ms() {

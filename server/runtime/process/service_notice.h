@@ -10,6 +10,9 @@ namespace leveret::server {
 // `state`: "READY=1", for example. Never blocks.
 void notify_systemd(std::string_view state);
 
+// Announces a stop, and extends the unit's stop timeout if that is too short for the drain.
+void notify_systemd_of_stop(std::int64_t drain_ms);
+
 // How often "WATCHDOG=1" is due; 0: nobody watches.
 std::int64_t watchdog_interval_ms();
 

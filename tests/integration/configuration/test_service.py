@@ -5,14 +5,18 @@ import socket
 from management import Api
 
 
-def test_systemd_hears_of_readiness_and_life(start_daemon, monkeypatch):
+def test_systemd_hears_of_readiness_life_and_the_time_for_a_stop(start_daemon, monkeypatch):
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
         systemd.bind("")
         systemd.settimeout(60)
         monkeypatch.setenv("NOTIFY_SOCKET", "@" + systemd.getsockname()[1:].decode())
         monkeypatch.setenv("WATCHDOG_USEC", "400000")
-        start_daemon("")
+        daemon = start_daemon("shutdown: {drain: 200s}\n")
         assert [systemd.recv(100) for _ in range(3)] == [b"READY=1", b"WATCHDOG=1", b"WATCHDOG=1"]
+        daemon.process.terminate()
+        notices = (it for it in iter(lambda: systemd.recv(100), b"") if it != b"WATCHDOG=1")
+        assert [next(notices), next(notices)] == [b"STOPPING=1", b"EXTEND_TIMEOUT_USEC=260000000"]
+        daemon.wait_exit()
 
 
 def test_the_log_is_json_by_area_without_repeats_and_changes_have_their_own(start_daemon, connect, tmp_path):
