@@ -98,6 +98,8 @@ void check_access(Call& call, const Endpoint& endpoint) {
   const auto vhost = call.part("vhost");
   if (!vhost) return;
   if (call.catalog->vhosts.get({*vhost}) == nullptr) {
+    // The Topology Operator finishes deleting a binding only when it gets an empty list.
+    if (endpoint.method == "GET" && endpoint.pattern.starts_with("bindings/:vhost/e/")) return;
     require_found(endpoint.method != "GET" && endpoint.method != "DELETE");
     throw ApiError(404, "not_found", "vhost_not_found");
   }

@@ -16,11 +16,23 @@
 namespace leveret::server {
 namespace {
 
+std::string arguments_suffix(const exchange::Binding& binding) {
+  if (binding.arguments.empty()) return "";
+  return "~" + encode_base64url(sha256(binding.arguments).substr(0, 9));
+}
+
 // Returns the key that identifies a binding among those with the same source and destination.
 std::string properties_key(const exchange::Binding& binding) {
   const std::string key = boost::replace_all_copy(percent_encode(binding.routing_key), "%20", "+");
-  if (binding.arguments.empty()) return key.empty() ? "~" : key;
-  return key + "~" + encode_base64url(sha256(binding.arguments).substr(0, 9));
+  return key.empty() && binding.arguments.empty() ? "~" : key + arguments_suffix(binding);
+}
+
+// Many tools put the properties key into the path without encoding it again. Its routing key then
+// arrives decoded (a.# for a.%23), except for the + that stands for a space.
+bool has_properties_key(const exchange::Binding& binding, const std::string& key) {
+  const std::string suffix = arguments_suffix(binding);
+  return key == properties_key(binding) || key == binding.routing_key + suffix ||
+         key == boost::replace_all_copy(binding.routing_key, " ", "+") + suffix;
 }
 
 // The binding without arguments that the path names by its key, found without a search.
@@ -58,11 +70,9 @@ std::vector<ListedBinding> named_bindings(Call& call) {
                                                                         : BindingEnd::kSource);
   std::erase_if(all, [&](const ListedBinding& it) {
     return (call.part("source") && it.source != call.exchange("source")) ||
-           (call.part("key") && call["key"] != properties_key(it) &&
-            (call["key"] != it.routing_key || !it.arguments.empty()));
+           (call.part("key") && !has_properties_key(it, call["key"]));
   });
-  // The plain routing key (a.#) is accepted in place of its encoded form (a.%23). If that matches
-  // several bindings, only the exact properties key counts.
+  // If the key fits several bindings, only the exact properties key counts.
   if (call.part("key") && all.size() > 1)
     std::erase_if(all, [&](const ListedBinding& it) { return call["key"] != properties_key(it); });
   return all;
