@@ -59,12 +59,15 @@ std::string option_name_in(const std::string& argument) {
   return argument.substr(0, argument.starts_with("--") ? argument.find('=') : 2);
 }
 
-const AdminOption* find_admin_option(const std::string& name) {
+const AdminOption* find_admin_option(const std::string& name, bool may_abbreviate) {
+  std::vector<const AdminOption*> longer;
   for (const AdminOption& option : kAdminOptions) {
     if (name.starts_with("--") ? option.name == name.substr(2) : option.letter == name[1])
       return &option;
+    if (name.starts_with("--") && option.name.starts_with(name.substr(2)))
+      longer.push_back(&option);
   }
-  return nullptr;
+  return may_abbreviate && longer.size() == 1 ? longer.front() : nullptr;
 }
 
 // v2 takes the whole prefix of the API, and v1 the part before /api.
@@ -92,9 +95,9 @@ std::string toml_value(const std::string& value) {
 
 }  // namespace
 
-std::size_t v1_option_length(const std::string& argument) {
+std::size_t v1_option_length(const std::string& argument, bool may_abbreviate) {
   const std::string name = option_name_in(argument);
-  const AdminOption* option = find_admin_option(name);
+  const AdminOption* option = find_admin_option(name, may_abbreviate);
   if (option == nullptr) return 0;
   return option->has_value && name == argument ? 2 : 1;
 }
@@ -112,7 +115,7 @@ AdminOptions::AdminOptions(const std::vector<std::string>& arguments) {
       continue;
     }
     const std::string name = option_name_in(argument);
-    const AdminOption* option = find_admin_option(name);
+    const AdminOption* option = find_admin_option(name, /*may_abbreviate=*/true);
     if (option == nullptr) throw Failure(1, "Unknown option " + name);
     if (name != argument) {
       if (!option->has_value) throw Failure(1, "The option " + name + " takes no value");

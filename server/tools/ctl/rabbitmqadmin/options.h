@@ -11,8 +11,9 @@
 namespace leveret::ctl {
 
 // How many command line arguments the v1 option in `argument` takes up: 2 if its value follows, and
-// otherwise 1. It is 0 if v1 has no such option.
-std::size_t v1_option_length(const std::string& argument);
+// otherwise 1. It is 0 if v1 has no such option. With `may_abbreviate`, any unique prefix of a long
+// option counts.
+std::size_t v1_option_length(const std::string& argument, bool may_abbreviate);
 
 // Takes the value of the current option. Throws Failure if it is missing.
 std::string take_admin_value(CommandLine& line);

@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 
+#include "config/rabbitmq/compatible_version.h"
 #include "protocol/base/base64.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/files.h"
@@ -67,7 +68,7 @@ class AdminV1 {
   explicit AdminV1(const std::vector<std::string>& arguments) : options_(arguments) {}
 
   void run() const {
-    if (options_.has("version")) return print_out("rabbitmqadmin of Leveret " LEVERET_VERSION "\n");
+    if (options_.has("version")) return print_out("rabbitmqadmin {}\n", kRabbitmqVersion);
     if (words_.empty() || words_[0] == "help" || options_.has("help")) return help();
     constexpr std::array kFormats{"table", "tsv", "long", "kvp", "bash", "raw_json", "pretty_json"};
     if (!has_word(kFormats, options_.get("format", "table")))

@@ -47,6 +47,13 @@ const AdminV2Command* find_v2_command(const std::string& name) {
   return nullptr;
 }
 
+bool has_v2_option(const std::vector<std::string>& words, const std::string& name) {
+  const AdminV2Command* command = find_v2_command(fmt::to_string(fmt::join(words, " ")));
+  return command != nullptr &&
+         std::ranges::any_of(v2_options_of(*command),
+                             [&](const AdminV2Option& it) { return "--" + it.name == name; });
+}
+
 class AdminV2Parser {
  public:
   explicit AdminV2Parser(const std::vector<std::string>& arguments) : line_(arguments) {
@@ -130,7 +137,8 @@ class AdminV2Parser {
       global_arguments_.push_back(value_or(v1_flags, argument));
     } else if (v1_names.contains(name)) {
       global_arguments_.push_back(value_or(v1_names, name) + "=" + take_admin_value(line_));
-    } else if (const std::size_t length = v1_option_length(argument); length > 0) {
+    } else if (const std::size_t length = v1_option_length(argument, /*may_abbreviate=*/false);
+               length > 0) {
       global_arguments_.push_back(argument);
       if (length == 2) global_arguments_.push_back(take_admin_value(line_));
     } else {
@@ -167,7 +175,9 @@ bool is_admin_v2(const std::vector<std::string>& arguments) {
       words.push_back(line.argument());
       continue;
     }
-    const std::size_t length = v1_option_length(line.argument());
+    // --user is short for --username in v1, and an option of some commands in v2.
+    const std::size_t length =
+        v1_option_length(line.argument(), !has_v2_option(words, line.name()));
     if (length == 0) return true;
     if (length == 2) line.next();
   }
