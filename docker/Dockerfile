@@ -40,7 +40,7 @@ COPY --from=build /src/build/release/server/engine-licences.txt /usr/share/doc/l
 COPY --from=build /usr/share/doc/libre2-dev/copyright /usr/share/doc/leveret/copyright.re2
 # A library that is missing from the list above shows here, and not when the container starts.
 RUN chmod 0755 /usr/local/bin/leveret-entrypoint && leveret --version && \
-    for name in rabbitmqctl rabbitmq-diagnostics rabbitmq-plugins rabbitmqadmin; do \
+    for name in rabbitmqctl rabbitmq-diagnostics rabbitmq-plugins rabbitmq-queues rabbitmq-upgrade rabbitmqadmin; do \
       ln -s leveretctl /usr/local/bin/$name; done && \
     for name in rabbitmq-server docker-entrypoint.sh; do ln -s leveret-entrypoint /usr/local/bin/$name; done && \
     ln -s /usr/local/bin/rabbitmq* /opt/rabbitmq/sbin/

@@ -19,23 +19,13 @@ std::vector<std::string> Command::all_columns() const {
 }
 
 const CommandTable& command_table() {
-  static const CommandTable table{diagnosis_commands(),
-                                  message_commands(),
-                                  discarded_message_commands(),
-                                  queue_commands(),
-                                  connection_commands(),
-                                  user_commands(),
-                                  vhost_commands(),
-                                  policy_commands(),
-                                  parameter_commands(),
-                                  federation_commands(),
-                                  definition_commands(),
-                                  health_commands(),
-                                  cluster_commands(),
-                                  node_commands(),
-                                  mqtt_and_stomp_commands(),
-                                  retained_message_commands(),
-                                  shell_commands()};
+  static const CommandTable table{
+      diagnosis_commands(),      message_commands(),          discarded_message_commands(),
+      queue_commands(),          connection_commands(),       user_commands(),
+      vhost_commands(),          policy_commands(),           parameter_commands(),
+      federation_commands(),     definition_commands(),       health_commands(),
+      cluster_commands(),        upgrade_commands(),          node_commands(),
+      mqtt_and_stomp_commands(), retained_message_commands(), shell_commands()};
   return table;
 }
 
@@ -134,15 +124,16 @@ const std::vector<MissingCommands>& missing_commands() {
        "The management UI and `GET /api/configuration` show the configuration in effect."},
       {"memory_breakdown report", "Use `status`."},
       {"list_unresponsive_queues", "Use `attention` to find queues that have a problem."},
+      {"quorum_status stream_status", "All queues share one log. Use `cluster status`."},
       {"observer", "Use `top`."},
       {"is_booting", "Use `check_running` or `await_startup`."},
-      {"join_cluster await_online_nodes",
+      {"join_cluster",
        "Configure the section `cluster` on the new node, and run `cluster add` on a member."},
       {"force_boot force_reset",
        "If a cluster has lost its majority permanently, stop a node and run `leveret cluster "
        "recover --from-this-node` there."},
       {"change_cluster_node_type rename_cluster_node update_cluster_nodes sync_queue "
-       "cancel_sync_queue",
+       "cancel_sync_queue grow shrink add_member delete_member",
        "Every node of a Leveret cluster stores all data. Use `cluster` to change the members."},
       {"suspend_listeners resume_listeners",
        "`stop_app` and `start_app` are similar, but `stop_app` also closes the open connections."},

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdio>
 
+#include "config/rabbitmq/compatible_version.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/command_table.h"
 #include "server/tools/ctl/help/help.h"
@@ -54,7 +55,9 @@ void check_node_name(const Invocation& call) {
 }
 
 void run_command(const Invocation& call, const CommandTable& table, std::string_view program) {
-  if (call.has("version")) return print_out("leveretctl " LEVERET_VERSION "\n");
+  if (call.has("version"))
+    return print_out("{}\n",
+                     call.as_rabbitmq_tool ? kRabbitmqVersion : "leveretctl " LEVERET_VERSION);
   if (call.words.empty()) return print_help(table, program, "");
   if (call.words[0] == "help")
     return print_help(table, program, call.words.size() > 1 ? call.words[1] : "");
@@ -74,7 +77,8 @@ int run_command_line(std::string_view program, const std::vector<std::string>& a
   try {
     Invocation call(arguments);
     call.as_rabbitmqctl = program.ends_with("rabbitmqctl");
-    call.as_rabbitmq_tool = call.as_rabbitmqctl || program.ends_with("rabbitmq-diagnostics");
+    call.as_rabbitmq_tool =
+        call.as_rabbitmqctl || program.find("rabbitmq-", program.rfind('/') + 1) != program.npos;
     if (program.ends_with("rabbitmq-plugins")) {
       run_command(call, plugin_command_table(), "rabbitmq-plugins");
     } else {

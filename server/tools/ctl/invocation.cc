@@ -1,5 +1,6 @@
 #include "server/tools/ctl/invocation.h"
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -96,6 +97,13 @@ std::chrono::seconds Invocation::timeout() const {
   const auto seconds = whole_number<std::uint32_t>(option("timeout", "60"));
   if (!seconds) throw Failure(EX_USAGE, "--timeout must be a number of seconds, or infinity.");
   return std::chrono::seconds(*seconds);
+}
+
+Invocation Invocation::with_timeout_at_most(std::chrono::seconds limit) const {
+  Invocation limited = *this;
+  limited.options_.erase("timeout");
+  limited.options_.emplace("timeout", std::to_string(std::min(timeout(), limit).count()));
+  return limited;
 }
 
 std::uint64_t Invocation::count_limit() const {

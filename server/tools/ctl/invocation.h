@@ -41,6 +41,7 @@ class Invocation {
     return value_or(options_, name, otherwise);
   }
   std::chrono::seconds timeout() const;
+  Invocation with_timeout_at_most(std::chrono::seconds limit) const;
   // The value of --count, which must be above 0. UINT64_MAX if the option is missing.
   std::uint64_t count_limit() const;
   bool wants_json() const { return option("formatter") == "json"; }
@@ -81,7 +82,7 @@ class Invocation {
   // The program was called as rabbitmqctl, whose output Ansible and Puppet parse. A few commands
   // then print another format than they do for leveretctl.
   bool as_rabbitmqctl = false;
-  // The program was called as rabbitmqctl or rabbitmq-diagnostics.
+  // The program was called under the name of one of RabbitMQ's tools.
   bool as_rabbitmq_tool = false;
 
  private:

@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -11,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/rabbitmq/health_checks.h"
 #include "server/core/queues/inspection/balance_check.h"
 #include "server/management/api/endpoints.h"
 #include "server/runtime/loop/call.h"
@@ -45,8 +47,7 @@ std::optional<HttpResponse> find_stall(Call& call) {
   return std::nullopt;
 }
 
-// Passes if the broker makes progress. This stands in for RabbitMQ's checks of components that
-// Leveret does not have.
+// Passes if the broker makes progress.
 HttpResponse check_loops(Call& call) {
   return find_stall(call).value_or(health_response(nullptr));
 }
@@ -76,16 +77,33 @@ HttpResponse check_quorum(Call& call) {
   return health_response(reason.c_str(), [&](JsonWriter& out) { out.field("nodes", names); });
 }
 
-HttpResponse check_alarms(Call& call) {
+// A broker runs only in a cluster that has formed, but a removed node may still relay to it.
+HttpResponse check_membership(Call& call) {
+  const std::string& follower = call.request.peer.relaying_node;
+  if (follower.empty()) return check_loops(call);
+  const replication::Status status = call.node.replication_status();
+  return std::ranges::count(status.peers, follower, &replication::PeerStatus::name) > 0
+             ? check_loops(call)
+             : health_response("This node is not a member of the cluster");
+}
+
+// `only_local`: only the alarms of the node that the request was sent to count.
+HttpResponse check_alarms(Call& call, bool only_local) {
   if (call.node.progress().stall().is_hang) return check_loops(call);
   const Alarms::State alarms = alarm_state(call.node);
   std::vector<std::pair<std::string, const char*>> low;  // node and resource
   if (alarms.memory_low) low.emplace_back(call.node.name, "memory");
   if (alarms.disk_low && alarms.low_disks.empty()) low.emplace_back(call.node.name, "disk");
   for (const LowDisk& disk : alarms.low_disks) low.emplace_back("rabbit@" + disk.node, "disk");
+  if (only_local) {
+    const std::string& follower = call.request.peer.relaying_node;
+    const std::string asked = follower.empty() ? call.node.name : "rabbit@" + follower;
+    std::erase_if(low, [&asked](const auto& alarm) { return alarm.first != asked; });
+  }
   if (low.empty()) return check_loops(call);
-  const char* reason = alarms.low_disks.empty() ? "There are alarms in effect on the node"
-                                                : "There are alarms in effect in the cluster";
+  const char* reason = only_local || alarms.low_disks.empty()
+                           ? "There are alarms in effect on the node"
+                           : "There are alarms in effect in the cluster";
   return health_response(reason, [&](JsonWriter& out) {
     out.objects("alarms", low, [&](const auto& alarm) {
       out.field("node", alarm.first).field("resource", alarm.second);
@@ -184,30 +202,43 @@ HttpResponse check_queue_balance(Call& call) {
   });
 }
 
+HttpResponse run_health_test(config::HealthTest test, Call& call) {
+  using enum config::HealthTest;
+  switch (test) {
+    case kAlarms:
+    case kLocalAlarms:
+      return check_alarms(call, /*only_local=*/test == kLocalAlarms);
+    case kBalance:
+      return check_queue_balance(call);
+    case kCertificates:
+      return check_certificates(call);
+    case kConnectionLimit:
+      return check_connection_limit(call);
+    case kMembership:
+      return check_membership(call);
+    case kPort:
+      return check_port(call);
+    case kProtocol:
+      return check_protocols(call);
+    case kQuorum:
+      return check_quorum(call);
+    case kNoMirrors:
+    case kProgress:
+      break;
+  }
+  return check_loops(call);
+}
+
 }  // namespace
 
 Endpoints health_endpoints() {
-  using enum Role;
-  return {
-      {"GET", "aliveness-test/:vhost", kManagement, check_alarms},
-      {"GET", "healthchecks/node/:node?", kManagement, check_alarms},
-      {"GET", "health/checks/alarms", kManagement, check_alarms},
-      {"GET", "health/checks/balance", kAdministrator, check_queue_balance},
-      {"GET", "health/checks/local-alarms", kManagement, check_alarms},
-      {"GET", "health/checks/port-listener/:port", kManagement, check_port},
-      {"GET", "health/checks/protocol-listener/:protocols", kManagement, check_protocols},
-      {"GET", "health/checks/certificate-expiration/:count/:unit", kManagement, check_certificates},
-      {"GET", "health/checks/below-node-connection-limit", kAnyone, check_connection_limit},
-      {"GET", "health/checks/ready-to-serve-clients", kAnyone, check_connection_limit},
-      {"GET", "health/checks/virtual-hosts", kManagement, check_loops},
-      {"GET", "health/checks/is-in-service", kAnyone, check_loops},
-      {"GET", "health/checks/node-is-quorum-critical", kManagement, check_quorum},
-      {"GET", "health/checks/node-is-mirror-sync-critical", kManagement, check_loops},
-      {"GET", "health/checks/metadata-store/initialized/:with?", kManagement, check_loops},
-      {"GET", "health/checks/reached-target-cluster-size", kAnyone, check_loops},
-      {"GET", "health/checks/quorum-queues-without-elected-leaders/all-vhosts", kManagement,
-       check_loops},
-  };
+  Endpoints all;
+  for (const config::HealthCheck& check : config::kHealthChecks) {
+    Role role = check.needs_login ? Role::kManagement : Role::kAnyone;
+    if (check.test == config::HealthTest::kBalance) role = Role::kAdministrator;
+    all.push_back({"GET", check.route, role, std::bind_front(run_health_test, check.test)});
+  }
+  return all;
 }
 
 }  // namespace leveret::server

@@ -563,16 +563,19 @@ Health checks:
   GET /api/health/checks/certificate-expiration/{count}/{unit}: {<<: *check, summary: Check that no certificate expires within this time}
   GET /api/health/checks/node-is-quorum-critical: {<<: *check, summary: Check that the cluster would keep its majority without one more node}
   GET /api/health/checks/below-node-connection-limit: {<<: *check, summary: Same as the check ready-to-serve-clients}
-  GET /api/health/checks/local-alarms: &alarms {<<: *check, summary: Same as the check alarms}
-  GET /api/healthchecks/node: *alarms
-  GET /api/healthchecks/node/{node}: *alarms
+  GET /api/health/checks/local-alarms: &local-alarms {<<: *check, summary: Check that the node that gets the request has no alarm}
+  GET /api/healthchecks/node: *local-alarms
+  GET /api/healthchecks/node/{node}: &alarms {<<: *check, summary: Same as the check alarms}
   GET /api/aliveness-test/{vhost}: {<<: *alarms, description: No test message is sent.}
   GET /api/health/checks/virtual-hosts: &in-service {<<: *check, summary: Same as the check is-in-service}
-  GET /api/health/checks/reached-target-cluster-size: *in-service
+  GET /api/health/checks/reached-target-cluster-size: {<<: *check, summary: Check that the node serves as a single broker or as a member of its cluster}
   GET /api/health/checks/node-is-mirror-sync-critical: *in-service
   GET /api/health/checks/metadata-store/initialized: *in-service
   GET /api/health/checks/metadata-store/initialized/{variant}: *in-service
   GET /api/health/checks/quorum-queues-without-elected-leaders/all-vhosts: *in-service
+  GET /api/health/checks/quorum-queues-without-elected-leaders/all-vhosts/pattern/{variant}: *in-service
+  GET /api/health/checks/quorum-queues-without-elected-leaders/vhost/{vhost}: *in-service
+  GET /api/health/checks/quorum-queues-without-elected-leaders/vhost/{vhost}/pattern/{variant}: *in-service
 
 Compatibility only:
   GET /api/feature-flags: {summary: Get a fixed list of enabled feature flags, 200: FeatureFlag*}

@@ -1,8 +1,9 @@
 #include "protocol/erlang_text.h"
 #include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/membership.h"
 #include "server/tools/ctl/table.h"
 
-// The one Erlang expression that `eval` answers: Puppet checks a user's password with it.
+// The Erlang expressions that `eval` answers, for Puppet and RabbitMQ's Cluster Operator.
 
 namespace leveret::ctl {
 namespace {
@@ -42,10 +43,9 @@ class PasswordCheckParser {
  private:
   // The message does not repeat the expression, which may hold a password.
   [[noreturn]] static void refuse() {
-    throw Failure(EX_USAGE,
-                  "Leveret cannot evaluate Erlang. The only expression that eval answers is "
-                  "rabbit_access_control:check_user_pass_login(list_to_binary(\"USER\"), "
-                  "list_to_binary(\"PASSWORD\")).");
+    throw Failure(
+        EX_USAGE,
+        "Leveret cannot evaluate Erlang. `help eval` lists the expressions that it answers.");
   }
   static char unescaped(char letter) {
     constexpr std::string_view kLetters = "bdefnrstv";
@@ -65,8 +65,6 @@ class PasswordCheckParser {
 
   std::string_view rest_;
 };
-
-}  // namespace
 
 void evaluate_password_check(const Invocation& call) {
   PasswordCheckParser text(call.words[1]);
@@ -89,6 +87,18 @@ void evaluate_password_check(const Invocation& call) {
           .flag("authenticated"))
     return print_out("{{ok,user}}\n");
   print_out("{{refused,{0},\"user '~ts' - invalid credentials\",[{0}]}}\n", name);
+}
+
+}  // namespace
+
+void evaluate_expression(const Invocation& call) {
+  std::string text = call.words[1];
+  std::erase_if(text, [](char c) { return c == ' ' || c == '\t' || c == '\n'; });
+  if (text.ends_with('.')) text.pop_back();
+  if (text == "rabbit_nodes:reached_target_cluster_size()")
+    return print_out("{}\n", Membership(call).serves);
+  if (text == "application:get_env(rabbit,plugins_dir)") return print_out("undefined\n");
+  evaluate_password_check(call);
 }
 
 }  // namespace leveret::ctl

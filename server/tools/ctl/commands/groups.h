@@ -20,6 +20,7 @@ CommandGroup federation_commands();
 CommandGroup definition_commands();
 CommandGroup health_commands();
 CommandGroup cluster_commands();
+CommandGroup upgrade_commands();
 CommandGroup node_commands();
 CommandGroup shell_commands();
 CommandGroup plugin_commands();
@@ -32,7 +33,7 @@ Command reload_command();
 Command unbind_command();
 
 // Handlers that are not in the file of their section.
-void evaluate_password_check(const Invocation& call);
+void evaluate_expression(const Invocation& call);
 void list_alarms(const Invocation& call);
 void print_cluster_status(const Invocation& call);
 void print_listeners(const Invocation& call);

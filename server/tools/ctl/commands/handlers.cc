@@ -54,6 +54,17 @@ void report_success(const Invocation& call, std::string_view text) {
   print_out("{}\n", call.wants_json() ? R"({"result":"ok"})" : call.fill(text));
 }
 
+Rows own_listeners(const Invocation& call) {
+  if (!call.has("url")) {
+    Rows own = call.get("nodes/{n}?columns=listeners").objects("listeners");
+    const auto is_amqp = [](const JsonFields& it) {
+      return it.text("protocol").starts_with("amqp");
+    };
+    if (std::ranges::any_of(own, is_amqp)) return own;
+  }
+  return call.get("overview?columns=listeners").objects("listeners");
+}
+
 void require_serving(const Invocation& call) {
   if (!call.get("process").flag("serving"))
     throw Failure(EX_UNAVAILABLE, "the application is not running");

@@ -19,6 +19,10 @@ JsonFields post_json(const Invocation& call, std::string_view path, const BodyWr
 // Prints the result of a check. `text` is a pattern for Invocation::fill().
 void report_success(const Invocation& call, std::string_view text);
 
+// The listeners of the node on this host. They are the leader's with --url, and for a follower that
+// reports none for clients. A follower reports a change after about a second.
+Rows own_listeners(const Invocation& call);
+
 // Throws Failure if the broker was stopped with stop_app, or is a node that cannot serve.
 void require_serving(const Invocation& call);
 // Invocation::poll_until() with a progress line.

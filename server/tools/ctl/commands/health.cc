@@ -4,20 +4,15 @@
 #include <set>
 #include <utility>
 
+#include "config/rabbitmq/health_checks.h"
 #include "server/runtime/net/client_stream.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
+#include "server/tools/ctl/membership.h"
 #include "server/tools/ctl/table.h"
 
 namespace leveret::ctl {
 namespace {
-
-CommandHandler check_handler(const char* path, const char* success) {
-  return [=](const Invocation& call) {
-    call.get(path);
-    report_success(call, success);
-  };
-}
 
 void check_running(const Invocation& call) {
   const std::string stalled = call.get("process").text_or("stalled");
@@ -40,51 +35,78 @@ void ping_broker(const Invocation& call) {
 }
 
 // A failed check also has a result. Any other answer is asked for again, and becomes a Failure.
-JsonFields health_check_result(const Invocation& call, const std::string& check) {
-  const std::string path = "health/checks/" + check;
+JsonFields health_check_result(const Invocation& call, const std::string& path) {
   const JsonFields result = JsonFields::parse(call.send("GET", path).body);
   return result.has("status") ? result : call.get(path);
 }
 
-std::vector<std::string> alarm_descriptions(const Invocation& call) {
+std::vector<std::string> alarm_descriptions(const JsonFields& result) {
   std::vector<std::string> lines;
-  for (const JsonFields& alarm : health_check_result(call, "alarms").objects("alarms")) {
+  for (const JsonFields& alarm : result.objects("alarms")) {
     const char* resource = alarm.text("resource") == "disk" ? "Free disk space" : "Memory";
     lines.push_back(fmt::format("{} alarm on node {}", resource, alarm.text("node")));
   }
   return lines;
 }
 
-void report_no_alarms(const Invocation& call) {
-  report_success(call, call.words[0] == "check_local_alarms"
-                           ? "Node {n} reported no local alarms"
-                           : "Node {n} reported no alarms, local or clusterwide");
-}
-
-void check_alarms(const Invocation& call) {
-  const std::vector<std::string> lines = alarm_descriptions(call);
-  if (!lines.empty()) throw Failure(EX_UNAVAILABLE, fmt::to_string(fmt::join(lines, "\n")));
-  report_no_alarms(call);
+void require_no_alarms(const Invocation& call, const std::string& path) {
+  const JsonFields result = health_check_result(call, path);
+  if (result.text("status") == "ok") return;
+  const std::vector<std::string> lines = alarm_descriptions(result);
+  throw Failure(EX_UNAVAILABLE,
+                lines.empty() ? result.text("reason") : fmt::to_string(fmt::join(lines, "\n")));
 }
 
 // `what`: "port" or "protocol".
-CommandHandler listener_check_handler(const std::string& what) {
-  return [=](const Invocation& call) {
-    const JsonFields result = health_check_result(call, what + "-listener/{1}");
-    if (result.text("status") == "ok")
-      return report_success(call, "A listener for " + what + " {1} is running on node {n}.");
-    const std::string found = cell_text(result, what + "s");
-    throw Failure(EX_UNAVAILABLE, fmt::format("No listener for {0} {1} is active on node {2}. "
-                                              "Found listeners that use the following {0}s: {3}",
-                                              what, call.words[1], call.fill("{n}"),
-                                              found.substr(1, found.size() - 2)));
-  };
+void require_listener(const Invocation& call, const std::string& path, const std::string& what) {
+  const JsonFields result = health_check_result(call, path + "/{1}");
+  if (result.text("status") == "ok") return;
+  const std::string found = cell_text(result, what + "s");
+  throw Failure(EX_UNAVAILABLE, fmt::format("No listener for {0} {1} is active on node {2}. "
+                                            "Found listeners that use the following {0}s: {3}",
+                                            what, call.words[1], call.fill("{n}"),
+                                            found.substr(1, found.size() - 2)));
+}
+
+void check_node_can_stop(const Invocation& call) {
+  if (!Membership(call).is_spare())
+    throw Failure(EX_UNAVAILABLE, call.fill("Without node {n}, no majority is up to date"));
+  report_success(call, "No majority depends on node {n}");
+}
+
+// Stop hooks and startup probes also run without a leader, so the node answers their checks itself.
+void run_health_check(const config::HealthCheck& check, const Invocation& call) {
+  using enum config::HealthTest;
+  const std::string path(check.route.substr(0, check.route.find("/:")));
+  if (check.test == kQuorum && call.as_rabbitmq_tool && !call.has("url"))
+    return check_node_can_stop(call);
+  if (check.test == kAlarms || check.test == kLocalAlarms) {
+    require_no_alarms(call, path);
+  } else if (check.test == kPort || check.test == kProtocol) {
+    require_listener(call, path, check.test == kPort ? "port" : "protocol");
+  } else if (check.test == kCertificates) {
+    call.get(path + "/" + percent_encode(call.option("within", "4")) + "/" +
+             percent_encode(call.option("unit", "weeks")));
+  } else if (check.test == kMembership && !call.has("url")) {
+    if (!Membership(call).serves)
+      throw Failure(EX_UNAVAILABLE, "This node does not serve clients; see `cluster status`.");
+  } else {
+    call.get(check.test == kNoMirrors ? "process" : path);
+  }
+  report_success(call, check.success);
+}
+
+CommandOptions health_check_options(const config::HealthCheck& check) {
+  if (check.route.ends_with("all-vhosts")) return {{"across-all-vhosts", "", "Ignored."}};
+  if (check.test != config::HealthTest::kCertificates) return {};
+  return {{"within", "NUMBER", "How many units to look ahead. Default: 4."},
+          {"unit", "days|weeks|months|years", "The unit of `--within`. Default: `weeks`."}};
 }
 
 void check_port_connectivity(const Invocation& call) {
   const Query loopback_of{{"0.0.0.0", "127.0.0.1"}, {"::", "::1"}};
   std::set<std::uint16_t> ports;
-  for (const JsonFields& listener : call.get("overview?columns=listeners").objects("listeners")) {
+  for (const JsonFields& listener : own_listeners(call)) {
     const auto port = static_cast<std::uint16_t>(listener.integer("port"));
     const std::string address = listener.text("ip_address");
     if (!ports.insert(port).second) continue;
@@ -100,12 +122,6 @@ void check_port_connectivity(const Invocation& call) {
     throw Failure(EX_NOPERM, "Only a user with the tag monitoring can see the ports.");
   report_success(call, fmt::format("Successfully connected to ports {} on node {{n}}.",
                                    fmt::join(ports, ", ")));
-}
-
-void check_certificates(const Invocation& call) {
-  call.get("health/checks/certificate-expiration/" + percent_encode(call.option("within", "4")) +
-           "/" + percent_encode(call.option("unit", "weeks")));
-  report_success(call, "No certificate of node {n} expires in that time");
 }
 
 void check_standby(const Invocation& call) {
@@ -125,8 +141,10 @@ void check_standby(const Invocation& call) {
 }  // namespace
 
 void list_alarms(const Invocation& call) {
-  const std::vector<std::string> lines = alarm_descriptions(call);
-  if (lines.empty()) return report_no_alarms(call);
+  const std::vector<std::string> lines =
+      alarm_descriptions(health_check_result(call, "health/checks/alarms"));
+  if (lines.empty())
+    return report_success(call, "Node {n} reported no alarms, local or clusterwide");
   if (!call.wants_json()) return print_out("{}\n", fmt::join(lines, "\n"));
   print_out("{}\n", server::json_object(
                         [&](JsonWriter& out) { out.field("result", "ok").field("local", lines); }));
@@ -150,71 +168,28 @@ CommandGroup health_commands() {
        .description = "Unlike `check_running`, it fails only if the process does not answer.",
        .example = "is_running",
        .run = print_is_running},
-      {.usage = "check_alarms",
-       .summary = "Check that there is no memory or disk alarm",
-       .description = "The exit code is 69 if there is an alarm.",
-       .example = "check_alarms",
-       .run = check_alarms},
-      {.usage = "check_local_alarms",
-       .summary = "Same as check_alarms",
-       .description = "An alarm on any node of a cluster makes it fail.",
-       .example = "check_local_alarms",
-       .run = check_alarms},
       {.usage = "check_port_connectivity",
        .summary = "Check that every listener accepts connections",
        .description =
            "Opens a TCP connection to each port. With `--url`, it needs the tag `monitoring`.",
        .example = "check_port_connectivity",
        .run = check_port_connectivity},
-      {.usage = "check_port_listener PORT",
-       .summary = "Check that the broker listens on a port",
-       .description = "If it fails, it lists the ports in use.",
-       .example = "check_port_listener 5672",
-       .run = listener_check_handler("port")},
-      {.usage = "check_protocol_listener PROTOCOL",
-       .summary = "Check that a protocol has a listener",
-       .description = "`listeners` shows the names of the protocols.",
-       .example = "check_protocol_listener amqp",
-       .run = listener_check_handler("protocol")},
-      {.usage = "check_certificate_expiration",
-       .summary = "Check that no TLS certificate expires soon",
-       .description = "By default, it looks four weeks ahead.",
-       .example = "check_certificate_expiration --within 10 --unit days",
-       .options = {{"within", "NUMBER", "How many units to look ahead. Default: 4."},
-                   {"unit", "days|weeks|months|years",
-                    "The unit of `--within`. Default: `weeks`."}},
-       .run = check_certificates},
-      {.usage = "check_balance",
-       .summary = "Recount all queues and compare their counters",
-       .description = "Checks that every message which entered a queue is still there, or was "
-                      "acknowledged, dead-lettered or discarded. It reads all backlogs from the "
-                      "disk, so do not use it as a probe. The exit code is 69 if the check fails.",
-       .example = "check_balance",
-       .run = check_handler("health/checks/balance", "All queues of node {n} are in balance")},
-      {.usage = "check_virtual_hosts",
-       .summary = "Check that all vhosts are running",
-       .description = "The exit code is 69 if the check fails.",
-       .example = "check_virtual_hosts",
-       .run =
-           check_handler("health/checks/virtual-hosts", "Node {n} reported all vhosts as running")},
-      {.usage = "check_if_node_is_quorum_critical",
-       .summary = "Check that the cluster can lose a node",
-       .description = "Wait for it to pass before each restart of a rolling upgrade.",
-       .example = "check_if_node_is_quorum_critical",
-       .run = check_handler("health/checks/node-is-quorum-critical",
-                            "The cluster can do without a node")},
       {.usage = "check_standby",
        .summary = "Check that a warm standby is up to date",
        .description =
            "Passes if this is a warm standby that has synchronised, and its source answers.",
        .example = "check_standby",
        .run = check_standby},
-      {.usage = "node_health_check",
-       .summary = "Run RabbitMQ's old general health check",
-       .description = "Exists for old scripts. Prefer `check_running`.",
-       .example = "node_health_check",
-       .run = check_handler("healthchecks/node", "Health check passed")},
   };
+  for (const config::HealthCheck& check : config::kHealthChecks) {
+    if (check.usage.empty()) continue;
+    commands.push_back({.usage = check.usage,
+                        .summary = check.summary,
+                        .description = check.description,
+                        .example = check.example,
+                        .options = health_check_options(check),
+                        .run = std::bind_front(run_health_check, check)});
+  }
   return {"Health checks", std::move(commands)};
 }
 

@@ -8,6 +8,7 @@
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
 #include "server/tools/ctl/interaction.h"
+#include "server/tools/ctl/membership.h"
 #include "server/tools/ctl/table.h"
 
 namespace leveret::ctl {
@@ -46,8 +47,15 @@ void wait_for_process(const Invocation& call) {
 }
 
 void await_startup(const Invocation& call) {
-  wait_with_progress(call, "Waiting for the broker to start",
-                     [&] { return probe_broker(call).has_value(); });
+  wait_with_progress(call, "Waiting for the broker to start", [&] {
+    try {
+      // A node of a cluster answers before it has a leader.
+      return call.get("process").flag("serving") || !Membership(call).has_cluster;
+    } catch (const Failure& failure) {
+      if (failure.code != EX_UNAVAILABLE) throw;
+      return false;
+    }
+  });
   require_serving(call);
 }
 
@@ -110,7 +118,7 @@ CommandGroup node_commands() {
       {.usage = "await_startup",
        .summary = "Wait until the broker has started",
        .description = "Waits for at most `--timeout` seconds. Fails if the broker was stopped with "
-                      "`stop_app`.",
+                      "`stop_app`. In a cluster, it also waits for a leader.",
        .example = "await_startup -t 120",
        .run = await_startup},
       {.usage = "wait [PIDFILE]",
@@ -166,12 +174,14 @@ CommandGroup node_commands() {
        .description = "Asks the running broker.",
        .example = "server_version",
        .run = print_version},
-      {.usage = "list_feature_flags",
+      {.usage = "list_feature_flags [COLUMN...]",
        .summary = "List the feature flags",
        .description = "Exists for scripts that were written for RabbitMQ.",
        .example = "list_feature_flags",
+       .default_columns = "name state",
+       .extra_columns = "stability provided_by desc doc_url",
        .announcement = "Listing feature flags",
-       .run = list_handler("feature-flags", "name state")},
+       .run = column_list_handler("feature-flags")},
       {.usage = "enable_feature_flag NAME",
        .summary = "Enable a feature flag",
        .description = "Exists for scripts that were written for RabbitMQ.",
@@ -179,13 +189,14 @@ CommandGroup node_commands() {
        .announcement = R"(Enabling feature flag "{1}")",
        .run = enable_feature_flag},
       {.usage = "eval EXPRESSION",
-       .summary = "Answer Puppet's password check",
+       .summary = "Answer the expressions that common tools send",
        .description =
-           "Leveret cannot evaluate Erlang. This command answers only the call of "
-           "`rabbit_access_control:check_user_pass_login` with which Puppet checks a password. It "
-           "prints `{ok,user}` or `{refused,...}`. Any other expression ends with exit code 64.",
+           "Leveret cannot evaluate Erlang. This command answers only "
+           "`rabbit_nodes:reached_target_cluster_size()`, `application:get_env(rabbit, "
+           "plugins_dir)` and Puppet's call of `rabbit_access_control:check_user_pass_login`. Any "
+           "other expression ends with exit code 64.",
        .example = R"x(eval "$(cat check.erl)")x",
-       .run = evaluate_password_check},
+       .run = evaluate_expression},
   };
   return {"Node", std::move(commands)};
 }

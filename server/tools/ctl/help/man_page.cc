@@ -30,8 +30,8 @@ From another host, use \fB\-\-url\fR.
 On a terminal, tables are aligned, and commands that destroy messages ask first.
 In a pipe, columns are separated by tabs, and no command asks.
 .PP
-Through a symbolic link named rabbitmqctl, rabbitmq\-diagnostics, rabbitmq\-plugins or
-rabbitmqadmin, the program takes the syntax of that tool.
+Through a symbolic link named rabbitmqctl, rabbitmq\-diagnostics, rabbitmq\-plugins,
+rabbitmq\-queues, rabbitmq\-upgrade or rabbitmqadmin, the program takes the syntax of that tool.
 .SH OPTIONS
 Options can stand before or after the command. Everything after \fB\-\-\fR is an argument.
 )";
