@@ -1,11 +1,13 @@
 #include "config/rabbitmq/enabled_plugins.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <utility>
 
 #include "config/listener_kinds.h"
+#include "config/plugins.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/words.h"
@@ -48,8 +50,15 @@ EnabledPlugins read_enabled_plugins(const std::string& main_file) {
     result.source = std::filesystem::path(main_file).parent_path() / "enabled_plugins";
   }
   std::error_code ignored;
-  if (std::filesystem::is_regular_file(result.source, ignored))
-    result.names = parse_plugin_names(read_text_file(result.source));
+  if (!std::filesystem::is_regular_file(result.source, ignored)) return result;
+  const std::string text = read_text_file(result.source);
+  result.names = parse_plugin_names(text);
+  const auto switches_nothing = [](const std::string& name) {
+    return has_word(kBuiltInPlugins, name) || is_dispensable_plugin(name);
+  };
+  if (text.starts_with(EnabledPlugins::kRecordHeading) &&
+      std::ranges::all_of(*result.names, switches_nothing))
+    result.recorded.swap(result.names);
   return result;
 }
 
@@ -57,6 +66,22 @@ bool is_optional_plugin(std::string_view name) {
   if (name == kEventExchangePlugin) return true;
   return !name.empty() && std::any_of(kListenerKinds.begin(), kListenerKinds.end(),
                                       [name](const auto& kind) { return kind.plugin == name; });
+}
+
+bool is_dispensable_plugin(std::string_view name) {
+  constexpr std::array kNames{"rabbitmq_aws",
+                              "rabbitmq_peer_discovery_aws",
+                              "rabbitmq_peer_discovery_common",
+                              "rabbitmq_peer_discovery_consul",
+                              "rabbitmq_peer_discovery_etcd",
+                              "rabbitmq_peer_discovery_k8s",
+                              "rabbitmq_shovel_prometheus",
+                              "rabbitmq_stream_management",
+                              "rabbitmq_top",
+                              "rabbitmq_tracing",
+                              "rabbitmq_web_mqtt_examples",
+                              "rabbitmq_web_stomp_examples"};
+  return has_word(kNames, name);
 }
 
 std::string_view plugin_required_by(std::string_view name) {

@@ -6,6 +6,7 @@
 #include "config/listener_kinds.h"
 #include "config/rabbitmq/enabled_plugins.h"
 #include "protocol/base/words.h"
+#include "server/tools/ctl/commands/handlers.h"
 
 namespace leveret::ctl {
 
@@ -20,7 +21,7 @@ std::optional<RunningPlugins> ask_running_plugins(const Invocation& call) {
     }
     if (call.get("configuration").has("event_exchange"))
       running.names.emplace_back(config::kEventExchangePlugin);
-    const Rows listeners = call.get("overview?columns=listeners").objects("listeners");
+    const Rows listeners = own_listeners(call);
     for (const config::ListenerKind& kind : config::kListenerKinds) {
       // A listener for http/web-mqtt counts for rabbitmq_web_mqtt, and for rabbitmq_mqtt too.
       std::string protocol(split_at(kind.plugin, '_').second);
@@ -43,6 +44,8 @@ std::string reload_plugins(const Invocation& call) {
     const auto response = call.send("POST", kPath, body);
     if (response.status != 409) call.require_success(response, kPath);
     for (const JsonFields& node : JsonFields::parse(response.body).objects("nodes")) {
+      // Each node has its own list, so one that is down does not matter.
+      if (node.text("result") == "unreachable") continue;
       for (const JsonFields& item : node.objects("plan")) {
         const std::string action = item.text("action");
         if (action == "error") return item.text("text");

@@ -6,8 +6,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <fstream>
+#include <set>
 #include <span>
+#include <sys/stat.h>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "config/listener_kinds.h"
@@ -15,11 +18,12 @@
 #include "config/rabbitmq/rabbitmq_conf.h"
 #include "protocol/base/words.h"
 #include "server/tools/ctl/commands/groups.h"
+#include "server/tools/ctl/membership.h"
 #include "server/tools/ctl/running_plugins.h"
 #include "server/tools/ctl/table.h"
 
-// The commands of rabbitmq-plugins. MQTT, STOMP and the event exchange are switched in the file
-// enabled_plugins, and the other built-in plugins are always enabled. So no command needs a broker.
+// The commands of rabbitmq-plugins. The file enabled_plugins keeps the names as they were given. It
+// switches MQTT, STOMP and the event exchange, and the other built-in plugins are always enabled.
 
 namespace leveret::ctl {
 namespace {
@@ -49,12 +53,13 @@ std::vector<std::string_view> known_plugins(const config::EnabledPlugins& list,
   return all;
 }
 
-void require_known_plugins(const Invocation& call, int exit_code) {
-  for (const std::string& name : std::span(call.words).subspan(1)) {
-    if (has_word(config::kBuiltInPlugins, name) || config::is_optional_plugin(name)) continue;
-    throw Failure(exit_code,
-                  "{:plugins_not_found, [:" + name + "]}\nThis plugin is not built into Leveret.");
-  }
+bool has_plugin(std::string_view name) {
+  return has_word(config::kBuiltInPlugins, name) || config::is_optional_plugin(name);
+}
+
+[[noreturn]] void refuse_plugin(const std::string& name, int exit_code) {
+  throw Failure(exit_code,
+                "{:plugins_not_found, [:" + name + "]}\nThis plugin is not built into Leveret.");
 }
 
 void print_enabled_plugins(const Invocation& call) {
@@ -63,20 +68,38 @@ void print_enabled_plugins(const Invocation& call) {
               fmt::join(known_plugins(read_plugin_list(call), /*with_disabled=*/false), "\n  "));
 }
 
-void write_plugin_list(const config::EnabledPlugins& before,
-                       const std::vector<std::string>& names) {
+void write_plugin_list(const config::EnabledPlugins& before, const std::vector<std::string>& names,
+                       std::string_view heading = "") {
   if (before.source == config::EnabledPlugins::kVariable)
     throw Failure(EX_SOFTWARE, before.source + " is set and replaces the file. Change it instead.");
+  // The broker usually runs as another user, and does not start if it cannot read the file.
+  ::umask(S_IWGRP | S_IWOTH);
   std::error_code ignored;
   std::filesystem::create_directories(std::filesystem::path(before.source).parent_path(), ignored);
   // The file is often mounted into a container, where it cannot be replaced by a rename.
   std::ofstream file(before.source);
-  file << fmt::format("[{}].\n", fmt::join(names, ","));
+  file << heading << fmt::format("[{}].\n", fmt::join(names, ","));
   file.close();
   if (!file) {
     throw Failure(EX_SOFTWARE,
                   fmt::format("Cannot write {}: {}. Run this as a user who may write the file.",
                               before.source, std::generic_category().message(errno)));
+  }
+}
+
+// For a change that switches nothing. It must close no listener, and a read-only file is no error.
+void record_plugin_list(const Invocation& call, const config::EnabledPlugins& before,
+                        std::vector<std::string> names) {
+  const bool is_record =
+      before.recorded && std::ranges::none_of(names, [&](const std::string& name) {
+        return config::is_optional_plugin(name) && has_word(call.words, name);
+      });
+  if (is_record) std::erase_if(names, config::is_optional_plugin);
+  try {
+    write_plugin_list(before, names, is_record ? config::EnabledPlugins::kRecordHeading : "");
+  } catch (const Failure& failure) {
+    print_err("The list of plugins is unchanged, which does not affect the broker. {}\n",
+              failure.what());
   }
 }
 
@@ -95,6 +118,11 @@ void apply_plugin_list(const Invocation& call, const config::EnabledPlugins& bef
   };
   if (find_pending().empty()) return;
   std::string reason = reload_plugins(call);
+  // The leader needs a moment to learn of a follower's new listeners.
+  constexpr int kPollsMax = 100;
+  const bool is_delayed = reason.empty() && Membership(call).has_cluster;
+  for (int i = 0; is_delayed && i < kPollsMax && !find_pending().empty(); ++i)
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
   const std::vector<std::string_view> pending = find_pending();
   if (pending.empty()) return;
   if (pending == std::vector{config::kEventExchangePlugin}) reason = "it needs a restart";
@@ -116,6 +144,8 @@ void change_plugin_list(const Invocation& call, const config::EnabledPlugins& be
       print_err(
           "{} is changed. It applies at the next start in a container or with a rabbitmq.conf.\n",
           before.source);
+  } else if (names != *before.names) {
+    record_plugin_list(call, before, names);
   }
   if (is_online) apply_plugin_list(call, before, after);
 }
@@ -125,7 +155,9 @@ void change_plugin_list(const Invocation& call, const config::EnabledPlugins& be
 config::EnabledPlugins plugin_list_to_change(const Invocation& call) {
   config::EnabledPlugins list = read_plugin_list(call);
   if (list.names) return list;
-  list.names = std::vector<std::string>{"rabbitmq_management", "rabbitmq_prometheus"};
+  if (!list.recorded)
+    list.recorded = std::vector<std::string>{"rabbitmq_management", "rabbitmq_prometheus"};
+  list.names = list.recorded;
   const auto running = ask_running_plugins(call);
   if (running && running->configuration_file.ends_with(".conf"))
     list.names->insert(list.names->end(), running->names.begin(), running->names.end());
@@ -133,22 +165,26 @@ config::EnabledPlugins plugin_list_to_change(const Invocation& call) {
 }
 
 void enable_plugins(const Invocation& call) {
-  require_known_plugins(call, EX_SOFTWARE);
   const config::EnabledPlugins before = plugin_list_to_change(call);
   std::vector<std::string> names = *before.names;
-  if (call.words[0] == "set") std::erase_if(names, config::is_optional_plugin);
+  if (call.words[0] == "set") names.clear();
   for (const std::string& name : std::span(call.words).subspan(1)) {
     if (!has_word(names, name)) names.push_back(name);
+    if (has_plugin(name)) continue;
+    // The broker runs with any name that is already listed, and `set` has to repeat those.
+    if (!config::is_dispensable_plugin(name) && !has_word(*before.names, name))
+      refuse_plugin(name, EX_SOFTWARE);
+    print_err("Leveret has no {}, so this entry has no effect\n", name);
   }
   change_plugin_list(call, before, names);
   print_enabled_plugins(call);
 }
 
 void check_plugins_enabled(const Invocation& call) {
-  require_known_plugins(call, EX_UNAVAILABLE);
   const config::EnabledPlugins list = read_plugin_list(call);
   const auto running = ask_running_plugins(call);
-  for (const std::string& name : call.words) {
+  for (const std::string& name : std::span(call.words).subspan(1)) {
+    if (!has_plugin(name)) refuse_plugin(name, EX_UNAVAILABLE);
     if (!config::is_optional_plugin(name)) continue;
     if (running && !has_word(running->names, name))
       throw Failure(EX_UNAVAILABLE, "Plugin " + name + " is not enabled in the running broker.");
@@ -160,14 +196,21 @@ void check_plugins_enabled(const Invocation& call) {
 
 void list_plugins(const Invocation& call) {
   const bool names_only = call.has("minimal") || has_word(call.words, "-m");
-  const bool enabled_only =
-      call.has("enabled") || has_word(call.words, "-e") || has_word(call.words, "-E");
+  const bool enabled_only = call.has("implicitly-enabled") || has_word(call.words, "-e");
+  const bool listed_only = !enabled_only && (call.has("enabled") || has_word(call.words, "-E"));
   const auto part = std::find_if(call.words.begin() + 1, call.words.end(),
                                  [](const std::string& word) { return !word.starts_with('-'); });
-  const config::EnabledPlugins list = read_plugin_list(call);
-  for (const std::string_view name : known_plugins(list, !enabled_only)) {
-    if (part != call.words.end() && name.find(*part) == name.npos) continue;
-    const char* mark = config::is_optional_plugin(name) && !list.enables(name) ? "[  ] " : "[E*] ";
+  const config::EnabledPlugins list = plugin_list_to_change(call);
+  std::set<std::string_view> names(list.names->begin(), list.names->end());
+  const bool lists_all = names.erase("ALL") > 0;
+  for (const std::string_view name : known_plugins(list, !enabled_only)) names.insert(name);
+  for (const std::string_view name : names) {
+    // RabbitMQ takes a regular expression, of which scripts use the anchors.
+    if (part != call.words.end() && fmt::format("^{}$", name).find(*part) == name.npos) continue;
+    const bool is_listed = lists_all || has_word(*list.names, name);
+    if (listed_only && !is_listed) continue;
+    const char* mark = config::is_optional_plugin(name) && !list.enables(name) ? "[  ] " : "[e*] ";
+    if (is_listed) mark = has_plugin(name) ? "[E*] " : "[E ] ";
     print_out("{}{}{}\n", names_only ? "" : mark, name, names_only ? "" : " " LEVERET_VERSION);
   }
 }
@@ -187,8 +230,7 @@ void disable_plugins(const Invocation& call) {
   // As in RabbitMQ, a plugin that depends on a disabled one is disabled too.
   std::erase_if(names, [&call](const std::string& name) {
     const std::string_view required = config::plugin_required_by(name);
-    return (config::is_optional_plugin(name) && has_word(call.words, name)) ||
-           (!required.empty() && has_word(call.words, required));
+    return has_word(call.words, name) || (!required.empty() && has_word(call.words, required));
   });
   change_plugin_list(call, before, names);
   for (const std::string& name : call.words) {
@@ -206,20 +248,21 @@ CommandGroup plugin_commands() {
        .description = "PART limits the list to the names that contain it.",
        .example = "list shovel",
        .options = {{"minimal", "", "Print only the names."},
-                   {"enabled", "", "List only the enabled plugins."}},
+                   {"enabled", "", "List only the plugins that were enabled by name. Also `-E`."},
+                   {"implicitly-enabled", "",
+                    "List those, and all others that are on. Also `-e`."}},
        .run = list_plugins},
       {.usage = "enable PLUGIN [PLUGIN...]",
        .summary = "Enable a plugin",
-       .description = "The plugins of MQTT, STOMP and the event exchange are added to the file "
-                      "enabled_plugins, and a running broker opens their ports. The event exchange "
-                      "needs a restart. The "
-                      "other built-in plugins are always enabled. Any other plugin makes the "
-                      "command fail with exit code 70.",
+       .description =
+           "Adds the names to the file enabled_plugins. A running broker opens the ports of MQTT "
+           "and STOMP, but the event exchange needs a restart. A plugin that Leveret lacks is a "
+           "warning if no client depends on it, and otherwise fails with exit code 70.",
        .example = "enable --offline rabbitmq_mqtt",
        .options = {kOfflineOption, kOnlineOption},
        .run = enable_plugins},
       {.usage = "set [PLUGIN...]",
-       .summary = "Enable only these optional plugins",
+       .summary = "Replace the list of enabled plugins",
        .description =
            "The plugins of MQTT, STOMP and the event exchange that are not named are disabled.",
        .example = "set --offline rabbitmq_stomp",
@@ -232,8 +275,9 @@ CommandGroup plugin_commands() {
        .run = check_plugins_enabled},
       {.usage = "disable PLUGIN [PLUGIN...]",
        .summary = "Disable a plugin",
-       .description = "This applies to MQTT, STOMP and the event exchange. Any other built-in "
-                      "plugin stays enabled, and the command prints a warning.",
+       .description =
+           "Removes the names from the list. That turns off MQTT, STOMP and the event exchange. "
+           "Any other built-in plugin stays on, and the command prints a warning.",
        .example = "disable --offline rabbitmq_mqtt",
        .options = {kOfflineOption, kOnlineOption},
        .run = disable_plugins},
