@@ -94,6 +94,10 @@ def test_the_alarm_names_the_full_node_and_a_full_leader_hands_over(on_small_dis
             assert name in other.ctl("check_alarms", code=69)
             assert [node.http("metrics", READY)[0] for node in (leader, follower, other)] == [200, 503, 200]
             assert follower.http("metrics", "/health/serving")[0] == 200
+            assert name in follower.ctl("check_local_alarms", code=69)
+            assert "no local alarms" in leader.ctl("check_local_alarms")
+            follower.ctl("await_online_quorum_plus_one")
+            eventually(lambda: "timed out" in other.ctl("await_online_quorum_plus_one", "-t", "1", code=None))
         else:
             leader.wait_log("keeps leading in spite of its disk alarm")
             assert leader.http("metrics", READY)[0] == 200
