@@ -25,7 +25,8 @@ def test_a_differing_file_and_a_missing_node_are_named(cluster):
     assert leader.metrics()[f'leveret_replication_differing_keys{{peer="{odd.name}"}}'] == 1
     heads, *rows = (line.split("\t") for line in leader.ctl("cluster", "status").splitlines())
     assert heads == ("name address role votes reachable fetches_files bytes_behind ms_behind version "
-                     "is_current free_bytes differing_keys damage").split()
+                     "is_current free_bytes differing_keys damage store_format max_store_format "
+                     "clock_skew_ms").split()
     assert [row[0] for row in rows if "queues" in row[11]] == [odd.name]
     cluster.configure(nodes=[odd])
     odd.process.send_signal(signal.SIGHUP)
