@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include "server/ha/cluster/cluster_disk.h"
 #include "server/ha/cluster/node_context.h"
 #include "server/ha/replication/remote_clock.h"
 
@@ -33,21 +34,23 @@ class ClusterClock final : public Clock {
   // Chooses a time if no running node knows it. Returns false until a majority has sent its status.
   // REQUIRES: the node has a Consensus.
   bool prepare_to_lead();
-  // `is_serving`: this node runs the broker.
-  void tick(bool is_serving);
+  // `broker_disk` is null unless this node's broker serves.
+  void tick(ClusterDisk* broker_disk);
 
  private:
   // What the clocks of the reachable voters show, in ascending order.
-  std::vector<std::int64_t> readings() const;
+  std::vector<std::int64_t> readings(bool with_wrong_clocks) const;
   std::int64_t nearest_to_majority(std::int64_t time) const;
   void copy_from_peers();
+  void steer(ClusterDisk& broker_disk);
+  void remember();
   void set(std::int64_t time, MonotonicMs now);
 
   NodeContext& node_;
   const Clock& own_;
   replication::ClockLead lead_;
   bool is_skewed_ = false;  // this machine's clock is not close enough
-  MonotonicMs steer_from_ = INT64_MAX;
+  std::optional<MonotonicMs> step_waits_since_;
   std::atomic<std::int64_t> offset_{0};  // of wall_ms() from the monotonic clock
 };
 

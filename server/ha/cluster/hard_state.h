@@ -20,7 +20,7 @@ struct HardState {
     visit(self.id, self.name, self.term, self.vote, self.damaged, self.beyond_repair);
     visit.added(self.has_diverged);
     visit.added(self.is_superseded, self.recoveries);
-    visit.added(self.cluster_time_ms);
+    visit.added(self.cluster_time_ms, self.has_wrong_clock);
   }
 
   // Both functions block, and throw replication::ReplicaError. read() returns nothing if the
@@ -47,7 +47,8 @@ struct HardState {
   bool is_superseded = false;
   // The recoveries that have led to this node's cluster, oldest first.
   std::vector<Recovery> recoveries = {};
-  std::uint64_t cluster_time_ms = 0;  // when this was written; see ClusterClock
+  std::uint64_t cluster_time_ms = 0;  // at most a minute old; see ClusterClock
+  bool has_wrong_clock = false;       // this machine's clock differed from that time
 };
 
 }  // namespace leveret::cluster

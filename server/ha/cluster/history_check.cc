@@ -72,8 +72,7 @@ void HistoryCheck::adopt_recoveries(const StatusHeartbeat& heard) {
       heard.recoveries.size() <= state.recoveries.size())
     return;
   state.recoveries = heard.recoveries;
-  node_.replica.log().add_job([&disk = node_.env.disk, state] { state.write(disk); });
-  node_.replica.log().flush([] {});
+  node_.store_hard_state();
 }
 
 std::vector<std::uint64_t> HistoryCheck::diverged_incarnations() const {

@@ -91,7 +91,7 @@ struct StatusHeartbeat {
     visit.added(self.uptime_ms, self.is_draining);
     visit.added(self.log_write_ms, self.known_format, self.wall_ms, self.cluster_time_ms,
                 self.stops_cluster, self.consistent_from);
-    visit.added(self.figures, self.joins_by_itself);
+    visit.added(self.figures, self.joins_by_itself, self.has_wrong_clock);
   }
 
   std::uint64_t protocol = kProtocol;
@@ -157,6 +157,7 @@ struct StatusHeartbeat {
   std::string figures;  // see PeerStatus
   // While the sender belongs to no cluster, it asks the leader to add it without a command.
   bool joins_by_itself = false;
+  bool has_wrong_clock = false;  // see HardState
 };
 
 // Asks whether the node with this id listens at the address to which the message was sent.

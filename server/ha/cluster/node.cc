@@ -113,7 +113,8 @@ void Node::tick() {
   if (ready_to_stop_) tick_before_stop();
   if (is_suspended_) return;
   update_own_formats();
-  clock_.tick(/*is_serving=*/consensus() && leadership_ && leadership_->is_serving());
+  const bool is_serving = consensus() && leadership_ && leadership_->is_serving();
+  clock_.tick(is_serving ? leadership_->disk().get() : nullptr);
   guard_space();
   if (context_.consensus) context_.consensus->tick();
   if (!context_.replica.exists() && !repair_.catch_up().is_active()) found_if_possible();

@@ -24,6 +24,11 @@ struct NodeContext {
         preferred(settings.preferred) {}
 
   MonotonicMs now() const { return env.clock.now_ms(); }
+  // Does not wait for the disk.
+  void store_hard_state() {
+    replica.log().add_job([&disk = env.disk, state = hard_state] { state.write(disk); });
+    replica.log().flush([] {});
+  }
   // Returns 0 while this node belongs to no cluster.
   std::uint64_t cluster_id() const { return replica.applied().cluster_id; }
   // See ClusterClock. Empty until this node has heard it from another one, or leads.

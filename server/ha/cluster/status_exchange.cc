@@ -30,6 +30,7 @@ StatusHeartbeat StatusExchange::own_status() const {
   own.sent_at = static_cast<std::uint64_t>(std::max<MonotonicMs>(node_.now(), 1));
   own.wall_ms = static_cast<std::uint64_t>(node_.env.clock.wall_ms());
   own.cluster_time_ms = static_cast<std::uint64_t>(node_.cluster_time().value_or(0));
+  own.has_wrong_clock = node_.hard_state.has_wrong_clock;
   own.preferred = node_.preferred;
   own.files_differ = !replica.difference().empty();
   own.damage = corrupt_file.empty() ? replica.difference() : corrupt_file + " is corrupt";

@@ -23,6 +23,9 @@ void RemoteClock::note(std::uint64_t reading_ms, MonotonicMs now) {
   constexpr std::uint64_t kReadingMax = std::uint64_t{1} << 56;
   if (reading_ms == 0 || reading_ms > kReadingMax) return;
   const std::int64_t offset = static_cast<std::int64_t>(reading_ms) - now;
+  // No delay makes the readings go backwards, so that clock was set.
+  if (reading_ms + kClockToleranceMs < last_reading_ms_) *this = {};
+  last_reading_ms_ = reading_ms;
   if (late_count_++ == 0) {
     late_since_ = now;
     late_offset_ = offset;

@@ -24,6 +24,7 @@ class RemoteClock {
 
  private:
   std::optional<std::int64_t> offset_;  // from this machine's monotonic clock
+  std::uint64_t last_reading_ms_ = 0;
   // The readings in a row that were behind `offset_`.
   int late_count_ = 0;
   MonotonicMs late_since_ = 0;

@@ -147,6 +147,30 @@ TEST_F(Healing, OneWrongClockNeverBecomesTheClustersTime) {
   }
 }
 
+TEST_F(Healing, TwoRestartedNodesKnowWhichOfTheirClocksIsSlow) {
+  for (const bool was_slow_before : {false, true}) {
+    ServingCluster nodes;
+    nodes.second->clock_skew_ms = -360'000;
+    if (was_slow_before) nodes.run_for(1000);
+    for (Machine& machine : nodes.machines) machine.kill(0);
+    nodes.first->kill(ServingCluster::kForeverMs);
+    if (was_slow_before) nodes.clock.advance(3'600'000);
+    ASSERT_TRUE(nodes.serves(*nodes.second));
+    EXPECT_LT(nodes.time_error_ms(), 100);
+  }
+}
+
+TEST_F(Healing, AStepOfAllClocksWaitsUntilTheBrokerCanStoreIt) {
+  ServingCluster nodes;
+  nodes.third->kill(0);
+  nodes.run_for(200);
+  for (Machine& machine : nodes.machines) machine.clock_skew_ms = -360'000;
+  ASSERT_TRUE(nodes.run_until(10'000, [&] { return nodes.time_error_ms() > 1000; }));
+  EXPECT_GE(nodes.leaders_disk->format_limit(), queue::store::kSharedBodyFormat);
+  nodes.run_for(200);
+  EXPECT_EQ(nodes.second->node()->broker_clock().wall_ms(), nodes.clock.wall_ms() - 360'000);
+}
+
 TEST_F(Healing, TheTimeFollowsAMajorityOfClocksButNotALatePeer) {
   ServingCluster nodes;
   nodes.second->clock_skew_ms = nodes.third->clock_skew_ms = -60'000;
