@@ -62,7 +62,8 @@ std::uint64_t Broker::handover_limit_bytes() const {
   if (settings.cluster) limit = settings.cluster->handover_limit_bytes.value_or(limit);
   // They are written to the log, to the journal, and then perhaps to pages.
   const auto space = store_->disk().space();
-  return space ? std::min(limit, space->free / 3) : limit;
+  // A few messages must not keep a leader on a full disk, so they may borrow from its reserve.
+  return space ? std::min(limit, std::max(space->free / 3, space->lendable / 16)) : limit;
 }
 
 void Broker::check_handover(const Reply<std::string>& reply) {

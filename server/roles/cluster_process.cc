@@ -504,8 +504,9 @@ std::string ClusterProcess::refusal_for_loss(const std::string& action) {
       broker->loops().control(),
       [broker](Loop&, const Reply<std::string>& reply) { broker->check_handover(reply); });
   if (loss.empty()) return "";
-  return loss + ". Wait for the consumers, raise the limit, or run `leveretctl cluster " + action +
-         " --force`";
+  return loss +
+         ". Wait for the consumers, raise the limit, free disk space, or run `leveretctl cluster " +
+         action + " --force`";
 }
 
 std::shared_ptr<backup::Snapshot> ClusterProcess::take_snapshot() {

@@ -1,4 +1,5 @@
 """Three small disks that fill up."""
+import errno
 import json
 import os
 import shutil
@@ -9,6 +10,7 @@ from nodes import await_same_files, connect, eventually, publish, read
 from bulk import BulkConnection, Publish  # isort: skip
 from disks import NotPossible, Tmpfs
 
+LIMITS = "limits: {paging_budget: 4MiB, disk_free_limit: 20MB}"
 READY = "/health/serving?or_founding=true"
 
 
@@ -19,8 +21,7 @@ def on_small_disks(unstarted):
         for node, size in zip(unstarted.nodes, (200, 150, 150), strict=True):
             disks.append(Tmpfs(node.directory, f"size={size}m"))
             node.data = disks[-1].data
-        yield unstarted.configure("limits: {paging_budget: 4MiB, disk_free_limit: 20MB}",
-                                  section=", handover_limit: 0").start()
+        yield unstarted.configure(LIMITS, section=", handover_limit: 0").start()
     except NotPossible as reason:
         pytest.skip(str(reason))
     finally:
@@ -53,8 +54,14 @@ def test_publishers_are_blocked_before_a_majority_is_full_and_go_on_when_there_i
 
 def fill_up_to(path, free):
     """Grows a file until so many bytes are free on its file system. The space never grows in between."""
-    with path.open("ab") as file:
-        os.posix_fallocate(file.fileno(), file.tell(), shutil.disk_usage(path.parent).free - free)
+    while (more := shutil.disk_usage(path.parent).free - free) > 0:
+        try:
+            with path.open("ab") as file:
+                os.posix_fallocate(file.fileno(), file.tell(), more)
+        except OSError as error:
+            # A running node may have taken some of the space meanwhile.
+            if error.errno != errno.ENOSPC:
+                raise
 
 
 def test_a_commit_needs_space_in_the_log_and_in_the_journal(on_small_disks):
@@ -108,6 +115,16 @@ def test_the_alarm_names_the_full_node_and_a_full_leader_hands_over(on_small_dis
         eventually(lambda: not other.api("alarms"))
     assert f"free on node {other.name}" not in leader.output()
     await_same_files(*on_small_disks.nodes)
+
+
+def test_a_completely_full_leader_takes_a_few_transient_messages_along(on_small_disks):
+    leader = on_small_disks.configure(LIMITS).leader()
+    leader.ctl("reload")
+    channel = connect(leader.address).channel()
+    channel.publish("", channel.queue("q"), "t" * 50_000)
+    channel.await_ready("q", 1)
+    fill_up_to(leader.data / "filler", 0)
+    assert connect(on_small_disks.leader(without=leader).address).channel().bodies("q") == ["t" * 50_000]
 
 
 @pytest.mark.parametrize("restarts", [False, True])

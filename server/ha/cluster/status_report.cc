@@ -90,7 +90,8 @@ const char* why_unready(const NodeContext& node, const replication::PeerStatus& 
                         const StatusHeartbeat& own, const StatusHeartbeat& leader) {
   if (row.is_too_old) return "its release cannot read the data";
   // If the leader has an alarm too, another node would be no better.
-  if (own.is_full || (row.has_disk_alarm && !has_disk_alarm(node, leader)))
+  if (own.is_full || own.free_bytes < node.env.sizes.follower_reserve() ||
+      (row.has_disk_alarm && !has_disk_alarm(node, leader)))
     return "it is short of disk space";
   if (row.fetches_files) return "it is fetching the data files";
   if (!row.damage.empty()) return "its files are damaged";
