@@ -69,7 +69,7 @@ def test_hooks_wait_only_while_the_majority_needs_their_node(unstarted):
     channel = connection.channel()
     channel.publish("", channel.queue("transient"), "." * 10000)
     channel.await_ready("transient", 1)
-    assert "still leads" in stop_hook(leader)
+    assert "handover has failed" in stop_hook(leader)
     channel.call("queue.purge", queue="transient")
     connection.close()
     stop_hook(leader)

@@ -1,3 +1,4 @@
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <utility>
@@ -64,12 +65,26 @@ void show_cluster(const Invocation& call) {
   print_table(call, columns, cluster.objects("nodes"));
 }
 
+bool reaches_majority(const JsonFields& cluster) {
+  int lead = 0;
+  for (const JsonFields& node : cluster.objects("nodes")) {
+    if (node.flag("votes")) lead += node.flag("reachable") ? 1 : -1;
+  }
+  return lead > 0;
+}
+
 void hand_over_to(const Invocation& call, const std::string& name) {
   const std::int64_t term = call.get("cluster").integer("term");
   call.ask("POST",
            "cluster/handover/" + percent_encode(name) + (call.has("force") ? "?force=true" : ""));
+  constexpr std::chrono::seconds kPatience(10);
+  std::optional<std::chrono::steady_clock::time_point> alone_since;
   std::string leader;
   await_cluster(call, [&](const JsonFields& now) {
+    const auto time = std::chrono::steady_clock::now();
+    if (!alone_since || reaches_majority(now)) alone_since = time;
+    if (time - *alone_since > kPatience)
+      throw Failure(EX_TEMPFAIL, "No node has taken over, because no majority is running.");
     leader = now.text("leader");
     return now.integer("term") > term && now.flag("serving");
   });

@@ -76,9 +76,10 @@ void drain_node(const Invocation& call) {
     try {
       require_command(command_table(), "cluster").run(handover);
     } catch (const Failure& refusal) {
-      if (refusal.code != EX_DATAERR) throw;
+      if (refusal.code != EX_DATAERR && refusal.code != EX_TEMPFAIL) throw;
       // Forcing it would drop messages that consumers can still take before the stop.
-      print_err("This node still leads, and will try again when it stops: {}\n", refusal.what());
+      print_err("The handover has failed, and a leader tries again when it stops: {}\n",
+                refusal.what());
     }
   }
   report_success(call, "Node {n} keeps its clients until it stops, and then lets them finish");
