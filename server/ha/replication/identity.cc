@@ -12,17 +12,18 @@ Target Target::parse(std::string_view text) {
 
 Admission admit(const Identity& own, const Identity& wanted) {
   using enum Admission;
-  const bool has_name = wanted.cluster.empty() || wanted.cluster == own.cluster;
+  if (wanted.cluster.empty()) return kAccepted;
+  const bool has_name = wanted.cluster == own.cluster;
   const bool has_id = wanted.cluster_id == own.cluster_id;
-  // A standby may follow any node with data. Its source gets another name in a new container. The
-  // source gets another id when it loses its data, and the standby must learn of that.
+  // A former member or standby must learn of the recovery, from whichever node it reaches.
+  if (has_name && std::ranges::count(own.former_ids, wanted.cluster_id) > 0) return kAccepted;
   if (wanted.node.empty()) {
-    if (!has_name && !has_id) return kOtherCluster;
-    return own.cluster_id == 0 && !has_id ? kOtherNode : kAccepted;
+    // A standby may follow any machine with its data. A single broker gets another id when it loses
+    // its data, and the standby must learn of that.
+    const bool is_source = has_name && (own.node.empty() || wanted.cluster_id == 0);
+    return has_id || is_source ? kAccepted : kOtherCluster;
   }
   if (!has_name) return kOtherCluster;
-  // A former member must learn of the recovery, from whichever node it reaches.
-  if (std::ranges::count(own.former_ids, wanted.cluster_id) > 0) return kAccepted;
   if (!has_id && own.cluster_id != 0 && wanted.cluster_id != 0) return kOtherCluster;
   return wanted.node == own.node ? kAccepted : kOtherNode;
 }

@@ -49,6 +49,20 @@ class Healing : public testing::Test {
   void SetUp() override { spdlog::set_level(spdlog::level::off); }
 };
 
+TEST_F(Healing, AMachineAcceptsOnlyTheConnectionsThatWantIt) {
+  using enum replication::Admission;
+  const replication::Identity node{"shop", "a", 7, /*former_ids=*/{5}};
+  EXPECT_EQ(admit(node, {"shop", "a", 7}), kAccepted);
+  EXPECT_EQ(admit(node, {"shop", "b", 7}), kOtherNode);
+  EXPECT_EQ(admit(node, {"shop", "a", 9}), kOtherCluster);
+  EXPECT_EQ(admit(node, {"test", "a", 7}), kOtherCluster);
+  EXPECT_EQ(admit(node, {"shop", "a", 0}), kAccepted) << "a new node";
+  EXPECT_EQ(admit(node, {"shop", "b", 5}), kAccepted) << "a former member";
+  EXPECT_EQ(admit(node, {}), kAccepted) << "an earlier release";
+  EXPECT_EQ(admit(node, {"shop", "", 7}), kAccepted) << "a standby";
+  EXPECT_EQ(admit(node, {"shop", "", 9}), kOtherCluster) << "a standby";
+}
+
 TEST_F(Healing, NodesOnEachOthersAddressesServeOnceTheNamesFollow) {
   ServingCluster nodes;
   std::swap(nodes.first->ip, nodes.second->ip);
