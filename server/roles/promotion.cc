@@ -18,6 +18,7 @@ namespace leveret::server {
 namespace {
 
 constexpr const char* kSourceRecord = "replica.source";
+constexpr const char* kIdentityRecord = "replica.identity";
 constexpr const char* kPromotionRecord = "promoted";
 
 std::unique_ptr<queue::store::Disk> open_data_disk(const std::string& data_dir) {
@@ -65,6 +66,23 @@ bool source_is_running(const config::PeerAddress& source) {
 
 void remember_source(const std::string& data_dir, const config::PeerAddress& source) {
   replication::write_sealed(*open_data_disk(data_dir), kSourceRecord, source.text());
+}
+
+void remember_source_identity(const std::string& data_dir, const config::PeerAddress& source,
+                              const replication::Identity& identity) {
+  std::string bytes;
+  replication::Encoder{bytes}(source.text(), identity);
+  replication::write_sealed(*open_data_disk(data_dir), kIdentityRecord, bytes);
+}
+
+replication::Identity recall_source_identity(const std::string& data_dir,
+                                             const config::PeerAddress& source) {
+  const auto sealed = replication::read_entire_file(*open_data_disk(data_dir), kIdentityRecord);
+  const std::string bytes = sealed ? replication::unseal(*sealed).value_or("") : "";
+  std::string address;
+  replication::Identity identity;
+  replication::Decoder{bytes}(address, identity);
+  return address == source.text() ? identity : replication::Identity();
 }
 
 void promote_standby(const std::string& data_dir, bool forced, const std::string& file_digest) {

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "config/cluster_settings.h"
+#include "server/ha/replication/identity.h"
 
 // How the data directory of a warm standby becomes that of a single broker. The directory must be
 // locked. The functions throw std::runtime_error.
@@ -11,6 +12,12 @@ namespace leveret::server {
 
 // Records which broker the standby follows, so that promote_standby() can look for it.
 void remember_source(const std::string& data_dir, const config::PeerAddress& source);
+// Records which machine has answered at that address, so that a restart wants the same one.
+void remember_source_identity(const std::string& data_dir, const config::PeerAddress& source,
+                              const replication::Identity& identity);
+// Returns an empty value if there is no record for that address.
+replication::Identity recall_source_identity(const std::string& data_dir,
+                                             const config::PeerAddress& source);
 
 // Must be called before a single broker starts. It leaves a broker's own directory unchanged, and
 // refuses that of a cluster node. Without `forced`, it also refuses a standby that has never

@@ -39,6 +39,7 @@ class StandbyProcess {
   StandbyProcess(const config::Configuration& configuration, const ConfigurationSource& file,
                  const config::PeerAddress& source, const Clock& clock)
       : settings_(configuration.settings),
+        source_(source),
         credentials_(settings_, clock),
         loops_(
             clock, settings_.data_dir,
@@ -68,6 +69,8 @@ class StandbyProcess {
   int run(Signals& signals) {
     sockets_.open({Service::kMetrics, Service::kLocal});
     sockets_.start();
+    stored_identity_ = recall_source_identity(settings_.data_dir, source_);
+    loops_.identity().set(stored_identity_);
     loops_.start();
     const Signals::Receiver receiver(
         signals, [this](int signal) { signal == SIGHUP ? reloader_.take_signal() : stop(); });
@@ -79,6 +82,7 @@ class StandbyProcess {
   void tick() {
     constexpr MonotonicMs kLogIntervalMs = 10'000;
     standby_.tick();
+    store_identity();
     const MonotonicMs now = loops_.env().clock.now_ms();
     watchdog_.feed(now);
     if (now < log_lag_at_) return;
@@ -91,6 +95,16 @@ class StandbyProcess {
       log_of(LogArea::kCluster)
           .log(lags ? spdlog::level::warn : spdlog::level::info,
                "the standby is {} ms and {} bytes behind", own.ms_behind, own.bytes_behind);
+  }
+
+  void store_identity() {
+    const auto identity = loops_.identity().get();
+    if (*identity == stored_identity_) return;
+    stored_identity_ = *identity;
+    loops_.env().run(
+        loops_.env().apply_worker,
+        [this, identity] { remember_source_identity(settings_.data_dir, source_, *identity); },
+        [] {});
   }
 
   replication::Status status() {
@@ -113,6 +127,7 @@ class StandbyProcess {
   }
 
   const config::Settings settings_;
+  const config::PeerAddress source_;
   Credentials credentials_;
   PeerLoops loops_;
   replication::WarmStandby standby_;
@@ -123,6 +138,7 @@ class StandbyProcess {
   std::promise<int> exit_code_;
   // Only the replica's thread uses these.
   Watchdog watchdog_;
+  replication::Identity stored_identity_;
   MonotonicMs log_lag_at_ = 0;
   bool lagged_ = false;
   bool ended_ = false;

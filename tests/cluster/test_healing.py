@@ -60,6 +60,8 @@ def test_a_standby_waits_while_another_broker_has_the_address_of_its_source(daem
     source.kill()
     other.configure(f"replication: {{listen: '{source.peer_address}', secret: {SECRET}}}").start()
     standby.wait_log("a broker with other data answers there")
+    standby.stop()
+    standby.start("--follow", source.peer_address).wait_log("a broker with other data answers there")
     other.kill()
     publish(source.start().wait_log("startup complete"), "q", [1])
     await_same_files(source, standby)

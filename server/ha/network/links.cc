@@ -43,7 +43,7 @@ void Links::Outbox::add(std::string_view message, std::string_view tail, std::si
   if (!overflows) append_framed(message, bytes.buffer(), tail);
 }
 
-Links::Links(Loop& loop, Handshakes& handshakes, const OwnIdentity& own, std::size_t output_max,
+Links::Links(Loop& loop, Handshakes& handshakes, OwnIdentity& own, std::size_t output_max,
              Receive receive)
     : loop_(loop),
       handshakes_(handshakes),
@@ -191,7 +191,7 @@ void Links::on_dialed(const std::string& target, Lane lane, OpenedLink& opened) 
   }
   outlet.link = add(target, opened);
   const std::string node = replication::Target::parse(target).node;
-  const replication::Hello hello{node.empty() ? destination.source : own_.get()->with_node(node)};
+  const replication::Hello hello{own_.get()->with_node(node)};
   // Messages follow at once, because an earlier release does not answer.
   enqueue(outlet.link, lane, replication::encode(hello));
   links_.at(outlet.link).output.bytes.buffer().append(waiting.bytes.buffer().view());
@@ -208,7 +208,7 @@ bool Links::take_hello(ConnectionId id, Link& link, const replication::Hello& he
   Destination& destination = destinations_.at(link.route);
   destination.has_refused = hello.admission != replication::Admission::kAccepted;
   if (!destination.has_refused) {
-    destination.source = hello.identity.with_node("");
+    if (own_.get()->node.empty()) own_.set(hello.identity.with_node(""));
     log_recovery(link.route);
     return true;
   }

@@ -27,7 +27,8 @@ class Links {
   using Receive = std::function<void(const std::string& route, std::string_view message)>;
 
   // `output_max`: bytes that may wait for one connection. `own` must outlive this object.
-  Links(Loop& loop, Handshakes& handshakes, const OwnIdentity& own, std::size_t output_max,
+  // A standby has no node name, and takes the rest of its identity from its source.
+  Links(Loop& loop, Handshakes& handshakes, OwnIdentity& own, std::size_t output_max,
         Receive receive);
 
   // Any thread.
@@ -77,8 +78,6 @@ class Links {
     MonotonicMs heard_at = 0;
     std::string source_host;
     bool has_refused = false;  // another machine has answered there
-    // A target without a node's name is a standby's source. This is what has last accepted it.
-    replication::Identity source;
   };
 
   ConnectionId add(std::string route, OpenedLink& opened);
@@ -98,7 +97,7 @@ class Links {
 
   Loop& loop_;
   Handshakes& handshakes_;
-  const OwnIdentity& own_;
+  OwnIdentity& own_;
   const std::size_t output_max_;
   const Receive receive_;
   std::uint64_t last_id_ = 0;
