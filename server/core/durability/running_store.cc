@@ -135,10 +135,14 @@ RunningStore::RunningStore(Loops& loops, const std::string& directory,
   options.recovery.progress = queue::store::StoreProgress(
       "reading the journal", clock_,
       [](const auto& line) { log_of(LogArea::kStore).info("{}", line); });
-  options.on_clock_step = [](std::int64_t step_ms) {
+  options.on_clock_step = [this](std::int64_t step_ms) {
+    const bool is_stored = store_->format() >= queue::store::kSharedBodyFormat;
     log_of(LogArea::kStore)
-        .warn("the system clock was set {} by {} s; delays and TTLs continue unchanged",
-              step_ms > 0 ? "forward" : "back", std::abs(step_ms) / 1000);
+        .warn("the system clock was set {} by {} s; delays and TTLs continue unchanged{}",
+              step_ms > 0 ? "forward" : "back", std::abs(step_ms) / 1000,
+              is_stored ? ""
+                        : " only until the next start or change of leader, because store format 4 "
+                          "is held back");
   };
   options.clock_lead_ms = replicated.clock_lead_ms;
   if (options.clock_lead_ms != 0) {
