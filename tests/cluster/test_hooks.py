@@ -3,6 +3,7 @@ import signal
 import socket
 import subprocess
 
+import pytest
 from nodes import PATIENCE, connect, eventually
 
 HAS_FORMED = "rabbitmqctl eval rabbit_nodes:reached_target_cluster_size()."
@@ -105,3 +106,12 @@ def test_a_local_alarm_belongs_to_one_node(cluster):
     for node in cluster.nodes:
         node.ctl("check_local_alarms", code=69 if node is full else 0)
         assert node.http("management", "/api/health/checks/local-alarms")[0] == (503 if node is full else 200)
+
+
+@pytest.mark.long
+def test_drain_ends_when_the_other_nodes_have_gone(unstarted):
+    unstarted.election_timeout = "5s"
+    leader = unstarted.configure().start().leader()
+    for node in unstarted.followers():
+        node.kill()
+    assert "no majority is running" in run(leader, "rabbitmq-upgrade drain -t 604800")
