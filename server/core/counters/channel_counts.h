@@ -64,7 +64,7 @@ class CountsByQueue {
   };
 
   Row& find_or_add(const QueueId& queue, const std::string& name);
-  void select(const QueueId& queue);
+  [[gnu::cold]] void select(const QueueId& queue);
 
   std::map<QueueId, Row> rows_;  // kNoQueue stands for the queues without a name
   QueueId current_queue_ = kNoQueue;

@@ -106,10 +106,8 @@ Receiver::Taken ChannelConsumer::deliver(const queue::Effect& delivery) {
   Session& session = channel->session();
   if (!may_relay_frames(publish, session.frame_max())) return Taken::kNo;
   const std::size_t size_before = session.output().size();
-  write_relayed_frames(
-      session.output(), channel->id(), publish,
-      DeliverStart{tag, channel->consumers().record({0, queue, seq}, /*no_ack=*/true, false),
-                   false});
+  write_relayed_frames(session.output(), channel->id(), publish,
+                       DeliverStart{tag, channel->consumers().record_relayed(queue), false});
   session.unsent().add_relayed(size_before, queue, seq, session.loop());
   session.note_delivery(size_before);
   return session.after_delivery(queue, id);

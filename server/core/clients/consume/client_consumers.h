@@ -115,6 +115,11 @@ class ClientConsumers : public ListedChannel {
     count(delivery.queue, no_ack ? Count::kDeliverNoAck : Count::kDeliver, redelivered);
     return no_ack ? next_tag() : keep(delivery);
   }
+  // The same for the first delivery of a message that needs no ack.
+  [[gnu::always_inline]] std::uint64_t record_relayed(const QueueId& queue) {
+    count(queue, Count::kDeliverNoAck, /*redelivered=*/false);
+    return next_tag();
+  }
   // Evaluates a selector that the queue does not apply, within the loop's limits for such work.
   bool selects(const config::rule::Expression& selector, const queue::Message& message) const;
   // The next three are for a delivery that the client does not get, and that is not recorded.
