@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "queue/store/disk/format_file.h"
+#include "server/core/queues/home_queues.h"
 #include "tests/sim/trace.h"
 
 namespace leveret::sim {
@@ -240,7 +241,9 @@ void Workload::drain() {
     life_.settle_down();
     const auto is_empty = [this](const QueuePlan& queue) {
       const QueueCounts counts = life_.clients(queue.name)->host().counts();
-      return counts.ready + counts.unacked + counts.dead == 0;
+      // A dead letter whose queue was deleted on its way waits for a timer, and is in no queue.
+      return counts.ready + counts.unacked + counts.dead == 0 &&
+             !server::queues_of(life_.loop(queue.loop)).dead_letters().any_moving();
     };
     if (std::all_of(plan_.queues.begin(), plan_.queues.end(), is_empty)) return;
   }
