@@ -12,7 +12,8 @@ using test::expect_errors;
 using test::repeat;
 
 const std::string kTopKeys =
-    "listeners, data_dir, durability, loops, logging, limits, compatibility, loopback_users, "
+    "listeners, data_dir, durability, max_store_format, loops, logging, limits, compatibility, "
+    "loopback_users, "
     "trusted_proxies, default_queue_type, add_timestamp, add_routing_node, "
     "definitions, include, vhosts, users, permissions, topic_permissions, policies, "
     "operator_policies, "
