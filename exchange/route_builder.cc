@@ -407,10 +407,9 @@ std::optional<Binding> RouteBuilder::bypassed_rule(std::string_view exchange) co
   return state_->bypassed_rules.any_of(state_->find_exchange(exchange));
 }
 
-std::optional<CostlyRuleRecord::Event> RouteBuilder::costly_extra_rule(
-    std::string_view exchange) const {
+const RouterCounters* RouteBuilder::extra_rule_counters(std::string_view exchange) const {
   const Exchange* found = state_->tables.find_exchange(exchange);
-  return found != nullptr && found->rules ? found->rules->costly_rule().last() : std::nullopt;
+  return found != nullptr && found->rules ? &found->rules->counters() : nullptr;
 }
 
 void RouteBuilder::set_leaving(QueueId id, bool is_leaving) {

@@ -89,8 +89,8 @@ class RouteBuilder {
   // See BypassedRules.
   bool exists_with_and_without_rule(const Binding& binding) const;
   std::optional<Binding> bypassed_rule(std::string_view exchange) const;
-  // As RouterCounters::costly_rule, for an exchange that is not a router.
-  std::optional<CostlyRuleRecord::Event> costly_extra_rule(std::string_view exchange) const;
+  // Of the rules of an exchange that is not a router. Null: it has none.
+  const RouterCounters* extra_rule_counters(std::string_view exchange) const;
 
   void set_control_queues(std::vector<QueueId> queues);
   // See RouteTables::leaving_queues. remove_queue() ends that state too.

@@ -24,7 +24,7 @@ class BindingRules {
   void add(const BoundKey& binding);
   void remove(const BoundKey& binding);
   bool empty() const { return groups_.empty(); }
-  const CostlyRuleRecord& costly_rule() const { return reader_.counters()->costly_rule; }
+  const RouterCounters& counters() const { return *reader_.counters(); }
 
   // Returns whether the message has met a rule, true or not.
   bool match(const RouteRequest& request, MatchContext& context) const;

@@ -35,13 +35,25 @@ class ContentMatcher::Search final : private IndexSearch::Visitor {
       });
     }
     if (context_.keys_only) return;
+    const std::uint64_t spent_before = context_.fields.budget().spent();
     search.find(rules, context_.fields, *this);
+    if (context_.fields.budget().spent() >= SlowRuleRecord::kWorkMin) [[unlikely]]
+      note_slow_rules(request, spent_before);
     if (!context_.unread_rules.empty()) [[unlikely]]
       forget_outranked();
     if (context_.fields.budget().exceeded()) context_.recipients.clear();
   }
 
  private:
+  // The work of earlier exchanges counts, but only one of them is named for it.
+  [[gnu::cold]] void note_slow_rules(const RouteRequest& request, std::uint64_t spent_before) {
+    const config::rule::WorkBudget& budget = context_.fields.budget();
+    const bool is_own = spent_before < SlowRuleRecord::kWorkMin ||
+                        budget.spent() - spent_before >= SlowRuleRecord::kWorkMin;
+    if (is_own && router_.counters_ && !request.probe && !budget.exceeded())
+      router_.counters_->slow_rules.note(budget.spent());
+  }
+
   bool visit(const IndexEntry& entry, bool is_certain) override {
     const auto& recipient = static_cast<const Recipient&>(entry);
     if (recipient.ordinal == left_out_ || (!is_certain && !evaluate(recipient))) return false;

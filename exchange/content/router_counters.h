@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "exchange/content/costly_rule.h"
+#include "exchange/content/slow_rules.h"
 
 namespace leveret::exchange {
 
@@ -15,6 +16,7 @@ struct RouterCounters {
   std::atomic<std::uint64_t> without_recipient{0};
   std::atomic<std::uint64_t> malformed{0};  // Invalid control messages.
   CostlyRuleRecord costly_rule;
+  SlowRuleRecord slow_rules;
 };
 
 }  // namespace leveret::exchange

@@ -64,6 +64,13 @@ void add_routing_findings(std::vector<Finding>& all, const ListedExchange& row, 
     warn("rule_bypassed", format_text("attention.rule_bypassed", {{"name", binding->destination},
                                                                   {"key", binding->routing_key}}));
   }
+  if (const auto& slow = problems.slow_rules) {
+    warn("slow_rules",
+         format_text(
+             "attention.slow_rules",
+             {{"n", slow->messages},
+              {"time", duration_text(static_cast<std::int64_t>(slow->last_work / 1'000'000))}}));
+  }
   RuleMisses recent = problems.rule_misses;
   recent.expire(now);
   for (const RuleMisses::Summary& it : recent.summaries()) {

@@ -166,3 +166,16 @@ def test_a_queue_that_holds_many_waiting_dead_letters_refuses_publishes(channel)
     unbind_rules(channel)
     channel.await_ready("all", 9, timeout=60)
     assert outcome(channel, "", LARGE, "short") == "basic.ack"
+
+
+def test_rules_that_stay_below_the_limit_but_take_milliseconds_are_named(daemon, connect):
+    def slow_exchanges():
+        return [it["name"] for it in Api(daemon)("GET", "attention") if it["trouble"] == "slow_rules"]
+
+    channel = connect(daemon.address).channel()
+    channel.call("confirm.select")
+    assert {outcome(channel, "r", LARGE) for _ in range(10)} == {"basic.ack"}
+    assert slow_exchanges() == []
+    channel.bind("picky", "r", arguments={"x-rule": " OR ".join(["body<body"] * 100)})
+    assert {outcome(channel, "r", LARGE) for _ in range(10)} == {"basic.ack"}
+    assert slow_exchanges() == ["r"]

@@ -28,13 +28,16 @@ std::string find_missing_alternate(const Vhost& vhost, const exchange::ExchangeS
 std::shared_ptr<const RoutingProblems> routing_problems(const Vhost& vhost,
                                                         const ExchangeRecord& record) {
   const exchange::ExchangeSpec& spec = record.spec;
-  RoutingProblems found{
-      record.rule_misses,
-      spec.counters ? spec.counters->costly_rule.last() : vhost.routes.costly_extra_rule(spec.name),
-      vhost.routes.bypassed_rule(spec.name), find_missing_alternate(vhost, &spec),
-      has_ignored_alternate(spec)};
-  if (found.rule_misses.empty() && !found.costly_rule && !found.bypassed_rule &&
-      found.missing_alternate.empty() && !found.ignores_alternate)
+  const exchange::RouterCounters* counters =
+      spec.counters ? spec.counters.get() : vhost.routes.extra_rule_counters(spec.name);
+  RoutingProblems found{record.rule_misses,
+                        counters != nullptr ? counters->costly_rule.last() : std::nullopt,
+                        counters != nullptr ? counters->slow_rules.recent() : std::nullopt,
+                        vhost.routes.bypassed_rule(spec.name),
+                        find_missing_alternate(vhost, &spec),
+                        has_ignored_alternate(spec)};
+  if (found.rule_misses.empty() && !found.costly_rule && !found.slow_rules &&
+      !found.bypassed_rule && found.missing_alternate.empty() && !found.ignores_alternate)
     return nullptr;
   return std::make_shared<const RoutingProblems>(std::move(found));
 }

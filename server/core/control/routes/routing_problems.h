@@ -14,6 +14,7 @@ namespace leveret::server {
 struct RoutingProblems {
   RuleMisses rule_misses;
   std::optional<exchange::CostlyRuleRecord::Event> costly_rule;
+  std::optional<exchange::SlowRuleRecord::Summary> slow_rules;
   std::optional<exchange::Binding> bypassed_rule;
   // The name at which its chain of alternate exchanges breaks, or empty.
   std::string missing_alternate;
