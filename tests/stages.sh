@@ -10,6 +10,7 @@ stage build-tsan full build 400 "" "GCC with the thread sanitizer" lock=compiler
 stage build-fuzz full build 400 "" "the fuzzers" lock=compiler
 stage build-debug long build 600 "" "each source by itself, without precompiled headers" lock=compiler
 stage mosquitto default build 60 "" "unpacks Mosquitto for the tests that compare with it" lock=programs
+stage slapd default build 60 "" "unpacks OpenLDAP's server for the tests of LDAP" lock=programs
 stage node-packages full build 60 "" "the packages of npm"
 stage first-start full check 250 build "server/run.sh builds without Rust and serves a client" lock=compiler
 stage lint full tests 600 "build node-packages" "clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy" lock=compiler
@@ -31,14 +32,14 @@ stage damage full tests 130 build "corrupt files" lock=disk
 stage python-clients default tests 80 build "pika, py-amqp, kombu, aio-pika and Celery"
 stage crash default tests 60 build "kill -9 under load, with a ledger of confirmed messages"
 stage unit quick tests 200 build-tests "unit and property tests, simulated crashes; with --full, those of storage" parts=4
-stage wire default tests 100 "build mosquitto" "every protocol and the HTTP API against the daemon" parts=8
+stage wire default tests 100 "build mosquitto slapd" "every protocol and the HTTP API against the daemon" parts=8
 stage docs default tests 60 build "the manual: links, reference and examples"
 stage style default check 30 "" "includes, line lengths and thread rules"
 stage scripts default tests 30 "" "the run scripts themselves"
 
 stage ui full tests 120 "build node-packages" "the management UI in Chromium"
 stage wire-memory full tests 100 build "the wire tests that measure memory"
-stage wire-one-loop full tests 100 "build mosquitto" "the main wire tests with one event loop; with --long, all" parts=2
+stage wire-one-loop full tests 100 "build mosquitto slapd" "the main wire tests with one event loop; with --long, all" parts=2
 stage crash-one-loop full tests 60 build "kill -9 with one event loop"
 stage kill-paging full tests 60 build "kill -9 while most messages are paged out"
 stage kill-streams full tests 30 build "kill -9 with streams"
@@ -46,7 +47,7 @@ stage kill-long long tests 220 build "sixty rounds of kill -9"
 stage conservation full tests 100 build "random combinations of features, with a ledger of confirmed messages" parts=2
 stage pressure full tests 100 build "consumers alone bring back a broker with a small disk and watermark"
 stage bystanders full tests 100 build "ordinary applications beside stops, reloads and other disturbances"
-stage cluster full tests 130 "build node-packages" "clusters and warm standbys" parts=3
+stage cluster full tests 130 "build node-packages slapd" "clusters and warm standbys" parts=3
 stage wire-follower full tests 100 build "wire tests through a follower; with --long, all that can use one"
 stage other-clients full tests 60 "build node-packages" "clients in C, Go, Java, JavaScript, PHP and Ruby"
 stage amqp10-clients full tests 100 build "RabbitMQ's AMQP 1.0 clients for Python and Go, and Qpid JMS"
@@ -56,11 +57,11 @@ stage instructions full tests 60 build "instructions per message"
 stage installed full check 60 build "cmake --install, the Debian package and the tarball"
 stage chart long tests 30 build "the Helm chart; needs helm, which Debian does not have"
 
-stage cluster-asan full tests 120 "build-asan node-packages" "clusters under ASan" parts=6
-stage wire-asan full tests 150 "build-asan mosquitto" "wire tests under ASan" parts=16
-stage wire-asan-one-loop long tests 150 "build-asan mosquitto" "wire tests under ASan, one event loop" parts=16
-stage cluster-tsan full tests 120 "build-tsan node-packages" "clusters under TSan" parts=2
-stage wire-tsan full tests 150 "build-tsan mosquitto" "wire tests under TSan" parts=16
+stage cluster-asan full tests 120 "build-asan node-packages slapd" "clusters under ASan" parts=6
+stage wire-asan full tests 150 "build-asan mosquitto slapd" "wire tests under ASan" parts=16
+stage wire-asan-one-loop long tests 150 "build-asan mosquitto slapd" "wire tests under ASan, one event loop" parts=16
+stage cluster-tsan full tests 120 "build-tsan node-packages slapd" "clusters under TSan" parts=2
+stage wire-tsan full tests 150 "build-tsan mosquitto slapd" "wire tests under TSan" parts=16
 stage bystanders-tsan full tests 100 build-tsan "the bystanders of a single broker under TSan"
 stage unit-asan full tests 200 build-asan "unit tests under ASan and UBSan" parts=6
 stage unit-tsan long tests 600 build-tsan "unit tests under TSan" parts=6
@@ -203,6 +204,7 @@ stage_build_asan() { build asan all; }
 stage_build_tsan() { if [ "$mode" = long ]; then build tsan all; else build tsan leveret leveret-bench leveretctl; fi; }
 stage_build_debug() { build debug leveret leveret-bench; }
 stage_mosquitto() { if is_full_run || [ -n "$named" ]; then unpack_mosquitto; fi; }
+stage_slapd() { unpack_slapd; }
 stage_node_packages() { npm_install tests/interop/node && npm_install tests/ui; }
 stage_first_start() { use_daemon server && bash tests/first_start.sh; }
 
@@ -251,7 +253,8 @@ stage_unit() {
 
 # wire-asan and wire-memory together run all wire tests.
 stage_wire() {
-  local main='/(amqp|queues|routing|storage)/|test_(common_rules|mqtt|stomp|websocket|management|amqp10_(outcomes|publishers))[.]py'
+  local main='/(amqp|queues|routing|storage)/|test_(common_rules|login_ends|mqtt|stomp|websocket|management)[.]py'
+  main+='|test_amqp10_(outcomes|publishers)[.]py'
   if runs_all_tests; then wire_tests "$(main_build)" .; else wire_tests "$(main_build)" "$main" -m "not memory"; fi
 }
 

@@ -74,14 +74,14 @@ def conf_broker(folder, text, name="rabbitmq.conf"):
 class Certificate:
     """Written to NAME.pem and NAME.key. Without an issuer it is a root."""
 
-    def __init__(self, folder, name, issuer=None, subject=None, authority=False):
+    def __init__(self, folder, name, issuer=None, subject=None, authority=False, days=1):
         self.key = ec.generate_private_key(ec.SECP256R1())
         self.subject = subject or x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
         self.serial = x509.random_serial_number()
         signer, now = issuer or self, datetime.datetime.now(datetime.timezone.utc)
         day = datetime.timedelta(1)
         self.pem = (x509.CertificateBuilder(signer.subject, self.subject, self.key.public_key(), self.serial,
-                                            now - day, now + day)
+                                            now - 30 * day, now + days * day)
                     .add_extension(x509.BasicConstraints(authority or not issuer, None), True)
                     .add_extension(x509.SubjectAlternativeName([x509.DNSName("localhost")]), False)
                     .sign(signer.key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM))
@@ -89,6 +89,13 @@ class Certificate:
         self.file.write_bytes(self.pem)
         self.key_file.write_bytes(self.key.private_bytes(
             serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()))
+
+    def revocation_list(self, *revoked, days=1, encoding=serialization.Encoding.PEM):
+        now, day = datetime.datetime.now(datetime.timezone.utc), datetime.timedelta(1)
+        builder = x509.CertificateRevocationListBuilder(self.subject, now - 30 * day, now + days * day)
+        for it in revoked:
+            builder = builder.add_revoked_certificate(x509.RevokedCertificateBuilder(it.serial, now - day).build())
+        return builder.sign(self.key, hashes.SHA256()).public_bytes(encoding)
 
     def keys(self, prefix):
         return f"{prefix}.certfile = {self.file}\n{prefix}.keyfile = {self.key_file}\n"

@@ -47,6 +47,7 @@ run_dev() {
       ! grep -rqs leveret-bench "$file" || tools=(leveret-bench)
       dev_build "$(cut -d / -f 2 <<<"${file/integration/wire}")" leveret leveretctl "${tools[@]}" || return 1
       if grep -rqs 'which("mosquitto"' "$file"; then install_for_stages mosquitto && unpack_mosquitto || return 1; fi
+      if grep -rqs 'ldap_directory' "$file"; then install_for_stages slapd && unpack_slapd || return 1; fi
       use_programs
       cd "$start_folder" && until_signal "${pytest_command[@]}" --basetemp "$work/p" "$root/$file$name" "${@:2}"
       return

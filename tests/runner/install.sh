@@ -27,6 +27,7 @@ install_for_stages() {
         command -v npm >/dev/null || packages+=(npm)
         ;;&
       lint*) packages+=(clang-tidy-19 shellcheck git mypy) ;;
+      slapd) packages+=(ldap-utils) ;;
       instructions) packages+=(valgrind) ;;
       installed | first-start) packages+=(dpkg-dev file patchelf amqp-tools) ;;
       chart) packages+=(python3-pytest python3-pytest-timeout python3-pika python3-yaml openssl) ;;
@@ -39,10 +40,11 @@ install_for_stages() {
   ! is_full_run || packages+=(libbenchmark-dev)
   mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
   install_build_packages && install_missing "${packages[@]}" && need_program /usr/bin/python3 3.11 || return 1
-  if [[ " $* " = *" mosquitto "* ]]; then
-    mapfile -t libraries < <(mosquitto_libraries)
+  for name in mosquitto slapd; do
+    [[ " $* " = *" $name "* ]] || continue
+    mapfile -t libraries < <(libraries_of $name)
     install_missing "${libraries[@]}"
-  fi
+  done
   if [[ " $* " = *" build"* ]] && { is_full_run || [ "$LEVERET_CLUSTER" = ON ]; }; then
     install_cluster_packages || return 1
   fi
@@ -64,21 +66,35 @@ python_tool() {
 
 use_programs() { PATH=$root/build/programs/bin:$PATH; }
 
-# unpack_program PACKAGE PATH [PREFERRED]: puts one program of a package into build/programs/bin, because installing
-# the package would start a server. Newer systems have the program in the package PREFERRED instead.
-unpack_program() (
-  use_programs
-  ! PATH=$PATH:/usr/sbin command -v "${2##*/}" >/dev/null || exit 0
+# download_package PACKAGE [PREFERRED]: prints the path of the file, in build/programs. Installing the package would
+# start a server. Newer systems have the program in the package PREFERRED instead.
+download_package() (
   mkdir -p build/programs/{bin,lists/partial} && cd build/programs || exit 1
   # Lists of its own need no root.
   apt=(apt-get -qq -o "Dir::State::Lists=$PWD/lists" -o "Dir::Cache=$PWD/lists")
-  "${apt[@]}" update
-  if [ $# -gt 2 ] && "${apt[@]}" download "$3" 2>/dev/null; then set -- "$3" "$2"; fi
-  "${apt[@]}" download "$1" && dpkg-deb --fsys-tarfile "$1"_*.deb | tar -xO "$2" >unpacked &&
-    install unpacked "bin/${2##*/}"
+  "${apt[@]}" update >&2
+  if [ $# -gt 1 ] && "${apt[@]}" download "$2" >/dev/null 2>&1; then set -- "$2"; fi
+  rm -f "$1"_*.deb
+  "${apt[@]}" download "$1" >&2 && echo "$PWD/$1"_*.deb
 )
+
+# unpack_program PACKAGE PATH [PREFERRED]: puts one program of a package into build/programs/bin.
+unpack_program() (
+  use_programs
+  ! PATH=$PATH:/usr/sbin command -v "${2##*/}" >/dev/null || exit 0
+  file=$(download_package "$1" "${@:3}") && dpkg-deb --fsys-tarfile "$file" | tar -xO "$2" >build/programs/unpacked &&
+    install build/programs/unpacked "build/programs/bin/${2##*/}"
+)
+
+# The tests need its schemas and modules too.
+unpack_slapd() {
+  local file
+  [ -d build/programs/slapd ] && return 0
+  file=$(download_package slapd) && dpkg-deb --extract "$file" build/programs/slapd.new &&
+    mv build/programs/slapd{.new,}
+}
 
 unpack_mosquitto() { unpack_program mosquitto ./usr/sbin/mosquitto; }
 
-# The libraries that the unpacked Mosquitto loads. They differ between Debian's releases.
-mosquitto_libraries() { LC_ALL=C apt-cache depends mosquitto 2>/dev/null | sed -n 's/^ *Depends: \(lib.*\)/\1/p'; }
+# libraries_of PACKAGE: what the unpacked program loads. That differs between Debian's releases.
+libraries_of() { LC_ALL=C apt-cache depends "$1" 2>/dev/null | sed -n 's/^ *Depends: \(lib.*\)/\1/p'; }
