@@ -10,6 +10,6 @@ list(FILTER RE2_LINK_LIBRARIES EXCLUDE REGEX "/libre2[.]")
 set_target_properties(PkgConfig::RE2 PROPERTIES INTERFACE_LINK_LIBRARIES "${RE2_WITH_HOOKS};${RE2_LINK_LIBRARIES}")
 target_link_libraries(leveret_re2 PRIVATE leveret_flags PkgConfig::RE2)
 
-leveret_library(config COLD . metadata rabbitmq yaml)
+leveret_library(config COLD . ldap metadata rabbitmq yaml)
 target_link_libraries(leveret_config PUBLIC leveret_model leveret_protocol Threads::Threads
                                      PRIVATE yaml-cpp OpenSSL::Crypto SQLite::SQLite3 Boost::headers ZLIB::ZLIB)

@@ -2,6 +2,7 @@
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <array>
+#include <cctype>
 #include <cstddef>
 #include <cstdint>
 #include <pcre2.h>
@@ -159,7 +160,17 @@ std::optional<Pattern> Pattern::compile(const std::string& pattern, std::string*
   return result;
 }
 
-bool Pattern::matches(std::string_view subject) const {
+std::string Pattern::quote(std::string_view text) {
+  std::string result;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte < 0x80 && std::isalnum(byte) == 0) result += '\\';
+    result += c;
+  }
+  return result;
+}
+
+std::optional<bool> Pattern::try_match(std::string_view subject) const {
   if (!code_) return false;
   if (code_->kind == Code::Kind::kEmptyOnly) return subject.empty();
   if (code_->kind == Code::Kind::kEverything) return true;
@@ -171,6 +182,7 @@ bool Pattern::matches(std::string_view subject) const {
   int result = run(0);
   // JIT code has a fixed stack of 32 KiB; the interpreter has the limits above.
   if (result == PCRE2_ERROR_JIT_STACKLIMIT) result = run(PCRE2_NO_JIT);
+  if (result < 0 && result != PCRE2_ERROR_NOMATCH) return std::nullopt;
   return result >= 0;
 }
 

@@ -24,7 +24,12 @@ class Pattern {
 
   // A match that exceeds the bound counts as none, so a permission that is too costly to decide is
   // refused. Bytes that are not UTF-8 match nothing in the pattern.
-  bool matches(std::string_view subject) const;
+  bool matches(std::string_view subject) const { return try_match(subject).value_or(false); }
+  // Returns nothing if the match exceeds the bound.
+  std::optional<bool> try_match(std::string_view subject) const;
+
+  // A pattern for exactly this text, inside a character class as well as outside.
+  static std::string quote(std::string_view text);
 
  private:
   struct Code;

@@ -2,41 +2,20 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <cstddef>
 #include <cstdint>
 
+#include "config/rabbitmq/erlang_term.h"
 #include "protocol/base/words.h"
 
 namespace leveret::config {
 
 namespace {
 
-bool is_atom_letter(char letter) {
-  return std::isalnum(static_cast<unsigned char>(letter)) != 0 || letter == '_' || letter == '@';
-}
-
-// Takes the next token from *text: an atom or number, a string with its quotes, or one other
-// character. Empty at the end.
-std::string_view take_erlang_token(std::string_view* text) {
-  while (!text->empty() &&
-         (std::isspace(static_cast<unsigned char>(text->front())) != 0 || text->front() == '%')) {
-    text->remove_prefix(text->front() == '%' ? std::min(text->find('\n'), text->size()) : 1);
-  }
-  if (text->empty()) return {};
-  const char first = text->front();
-  std::size_t size = 1;
-  if (first == '"' || first == '\'') {
-    while (size < text->size() && (*text)[size] != first) size += (*text)[size] == '\\' ? 2U : 1U;
-    ++size;
-  } else if (first == '$') {
-    size = text->starts_with("$\\") ? 3 : 2;
-  } else if (is_atom_letter(first)) {
-    while (size < text->size() && is_atom_letter((*text)[size])) ++size;
-  }
-  const std::string_view token = text->substr(0, size);
-  text->remove_prefix(token.size());
-  return first == '\'' && token.size() > 2 ? token.substr(1, token.size() - 2) : token;
+// As take_erlang_token(), but an atom loses its quotes.
+std::string_view take_unquoted_token(std::string_view* text) {
+  const std::string_view token = take_erlang_token(text);
+  return token.starts_with('\'') && token.size() > 2 ? token.substr(1, token.size() - 2) : token;
 }
 
 // `value` may be followed by other text.
@@ -44,7 +23,7 @@ void read_definitions_path(std::string_view value, ErlangSetting* setting) {
   if (setting->key != "load_definitions" ||
       (setting->application != "rabbit" && setting->application != "rabbitmq_management"))
     return;
-  const std::string_view token = take_erlang_token(&value);
+  const std::string_view token = take_unquoted_token(&value);
   if (token.size() > 2 && token.starts_with('"') && token.ends_with('"') &&
       token.find('\\') == token.npos)
     setting->definitions_path = token.substr(1, token.size() - 2);
@@ -53,13 +32,13 @@ void read_definitions_path(std::string_view value, ErlangSetting* setting) {
 // `value` is {[NODE, ...], disc} or only the list, and may be followed by other text.
 void read_cluster_nodes(std::string_view value, ErlangSetting* setting) {
   if (setting->application != "rabbit" || setting->key != "cluster_nodes") return;
-  std::string_view token = take_erlang_token(&value);
-  if (token == "{") token = take_erlang_token(&value);
+  std::string_view token = take_unquoted_token(&value);
+  if (token == "{") token = take_unquoted_token(&value);
   while (token == "[" || token == ",") {
-    const std::string_view node = take_erlang_token(&value);
+    const std::string_view node = take_unquoted_token(&value);
     if (node.find('@') == node.npos) return;
     setting->nodes.emplace_back(node);
-    token = take_erlang_token(&value);
+    token = take_unquoted_token(&value);
   }
 }
 
@@ -72,15 +51,16 @@ std::vector<ErlangSetting> settings_of_erlang_file(std::string_view text) {
   std::size_t depth = 0;
   bool opens_tuple = false;
   while (!text.empty()) {
-    const std::string_view token = take_erlang_token(&text);
+    const std::string_view token = take_unquoted_token(&text);
     if (opens_tuple && depth == 2) application = token.substr(0, kNameMax);
     if (opens_tuple && depth == 4) {
       std::string_view rest = text;
-      const bool is_empty_list = take_erlang_token(&rest) == "," &&
-                                 take_erlang_token(&rest) == "[" && take_erlang_token(&rest) == "]";
+      const bool is_empty_list = take_unquoted_token(&rest) == "," &&
+                                 take_unquoted_token(&rest) == "[" &&
+                                 take_unquoted_token(&rest) == "]";
       settings.push_back({application, std::string(token), is_empty_list});
       rest = text;
-      if (take_erlang_token(&rest) == ",") {
+      if (take_unquoted_token(&rest) == ",") {
         read_definitions_path(rest, &settings.back());
         read_cluster_nodes(rest, &settings.back());
       }
@@ -101,7 +81,8 @@ std::vector<ErlangSetting> settings_of_erlang_arguments(std::string_view text) {
     const std::string& word = words[i];
     if (word.starts_with('-') || word.starts_with('+')) {
       application = word.substr(1, UINT8_MAX);
-    } else if (std::all_of(word.begin(), word.end(), is_atom_letter) && i + 1 < words.size()) {
+    } else if (std::all_of(word.begin(), word.end(), is_erlang_atom_letter) &&
+               i + 1 < words.size()) {
       settings.push_back({application, word, words[i + 1] == "[]"});
       read_definitions_path(words[i + 1], &settings.back());
       read_cluster_nodes(words[i + 1], &settings.back());

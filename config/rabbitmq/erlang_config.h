@@ -4,8 +4,9 @@
 #include <string_view>
 #include <vector>
 
-// RabbitMQ's settings as Erlang terms. Leveret applies only load_definitions and cluster_nodes. It
-// finds the names of the others, so that it can refuse to start without one that restricts access.
+// RabbitMQ's settings as Erlang terms. Leveret applies only load_definitions, cluster_nodes and
+// the settings of LDAP. It finds the names of the others, so that it can refuse to start without
+// one that restricts access.
 namespace leveret::config {
 
 struct ErlangSetting {
