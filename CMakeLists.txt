@@ -24,8 +24,9 @@ find_package(yaml-cpp REQUIRED)
 find_package(simdjson REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(OpenSSL REQUIRED)
-# Only its headers are used. The broker loads the library when a configuration needs it.
+# Only the headers of these two are used. The broker loads each library when a configuration needs it.
 find_package(CURL 7.85 REQUIRED)
+find_path(LDAP_INCLUDE_DIR openldap.h REQUIRED DOC "The headers of OpenLDAP 2.5 or later")
 find_package(SQLite3 3.37 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8)

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "config/ldap/ldap_settings.h"
 #include "config/model/password.h"
 
 // How clients prove who they are: the sections `tls` and `auth`. Files are in PEM format
@@ -29,7 +30,8 @@ struct TlsSettings {
   std::vector<Certificate> certificates;
   // Signs client certificates, and completes the chain of a certificate file that has none.
   std::string ca_file;
-  std::optional<int> verify_depth;  // most intermediate certificates in a client's chain
+  std::vector<std::string> crl_files;  // revocation lists for client certificates, PEM or DER
+  std::optional<int> verify_depth;     // most intermediate certificates in a client's chain
   Clients client_certificates = Clients::kNone;
   LoginFrom login_from = LoginFrom::kSubject;
   bool only_1_3 = false;
@@ -54,18 +56,41 @@ struct HttpAuthSettings {
 
 // The management UI as a client of the OAuth 2 server.
 struct SignOnSettings {
-  std::string authorization_url, token_url;
+  // The paths below the UI's address to which the provider may send the browser back.
+  static constexpr auto kRedirectPaths =
+      std::to_array<std::string_view>({"/", "/js/oidc-oauth/login-callback.html"});
+  // The parameters that the broker sets itself.
+  static constexpr auto kOwnParams = std::to_array<std::string_view>(
+      {"client_id", "code", "code_challenge", "code_challenge_method", "code_verifier",
+       "grant_type", "redirect_uri", "refresh_token", "response_type", "state"});
+
+  // An empty address is read from the provider's OpenID configuration.
+  std::string authorization_url, token_url, logout_url;
+  bool logs_out = true;       // at the provider too
+  std::string discovery_url;  // empty: that of the issuer
+  std::string portal_url;     // not empty: the sign-on begins there, and needs no client
   std::string client_id;
   std::string client_secret;  // empty: a public client
   std::string scopes = "openid";
+  bool uses_rabbitmq_redirect = false;  // the second of kRedirectPaths
+  std::map<std::string, std::string> authorization_params, token_params;
 
   bool operator==(const SignOnSettings&) const = default;
 };
+
+inline std::string discovery_url_of(std::string_view issuer,
+                                    std::string_view path = ".well-known/openid-configuration") {
+  if (issuer.ends_with('/')) issuer.remove_suffix(1);
+  if (path.starts_with('/')) path.remove_prefix(1);
+  return std::string(issuer) + "/" + std::string(path);
+}
 
 struct OAuthSettings {
   std::optional<SignOnSettings> sign_on;
   std::string resource_server_id;
   std::string issuer;  // empty: any
+  // Of the issuer's OpenID configuration. Empty: there is no issuer with an https address.
+  std::string discovery_url;
   std::string jwks_url;
   std::vector<std::string> key_files;   // public keys, certificates, or a JWK set
   std::string ca_file;                  // for jwks_url; empty: the system's
@@ -86,15 +111,16 @@ struct OAuthSettings {
   bool operator==(const OAuthSettings&) const = default;
 };
 
-enum class AuthBackend : std::uint8_t { kInternal, kOAuth2, kHttp };
+enum class AuthBackend : std::uint8_t { kInternal, kOAuth2, kHttp, kLdap };
 inline constexpr auto kAuthBackends =
-    std::to_array<std::string_view>({"internal", "oauth2", "http"});
+    std::to_array<std::string_view>({"internal", "oauth2", "http", "ldap"});
 inline constexpr auto kAuthMechanisms =
     std::to_array<std::string_view>({"PLAIN", "AMQPLAIN", "EXTERNAL", "ANONYMOUS"});
 
 // The ways to log in that are allowed.
 struct LoginMethods {
-  // In the order in which they are tried. A backend that has no section admits nobody.
+  // In the order in which they are tried. A backend that has no section admits nobody. The default
+  // lacks LDAP, because the list is part of a digest that earlier releases compute too.
   std::vector<AuthBackend> backends = {AuthBackend::kInternal, AuthBackend::kOAuth2,
                                        AuthBackend::kHttp};
   // SASL mechanisms, for AMQP. Only AMQP 1.0 has ANONYMOUS.
@@ -106,6 +132,7 @@ struct AuthSettings {
   std::string_view password_hashing = kPbkdf2;  // of passwords that are set at run time
   std::optional<HttpAuthSettings> http;
   std::optional<OAuthSettings> oauth2;
+  std::optional<LdapSettings> ldap;
 };
 
 }  // namespace leveret::config

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "config/ldap/activation.h"
 #include "config/metadata/configured_names.h"
 #include "config/metadata/remembered_row.h"
 #include "config/model/password.h"
@@ -267,6 +268,13 @@ void complete_at_start(const StoredDefinitions& stored, const std::optional<Conf
 
 Configuration carry_over_at_start(const StoredDefinitions& stored, Configuration* fresh) {
   std::optional<Configuration> last = read_remembered_row(stored);
+  // A node that is elected must serve, and other users must not lose a broker that has data.
+  const bool is_new = stored.vhosts.empty();
+  const Configuration of_early_release;
+  activate_ldap(last     ? &*last
+                : is_new ? nullptr
+                         : &of_early_release,
+                /*may_refuse=*/is_new && !fresh->settings.cluster, fresh);
   complete_at_start(stored, last, fresh);
   if (!last) return *fresh;
   // The row is out of date, and its users may have been made again at run time.
@@ -285,7 +293,12 @@ Configuration carry_over_at_start(const StoredDefinitions& stored, Configuration
 }
 
 void keep_applied_configuration(const Configuration& applied, Configuration* file) {
+  // At a start, this has happened already.
+  if (file->applied.ldap == AppliedState::Ldap::kUnknown)
+    activate_ldap(&applied, /*may_refuse=*/false, file);
+  const AppliedState::Ldap ldap = file->applied.ldap;
   copy_replicated(applied, file);
+  if (file->applied.ldap == AppliedState::Ldap::kUnknown) file->applied.ldap = ldap;
   file->is_outdated = true;
   file->allows_loss = false;
   file->skipped.clear();
@@ -303,6 +316,9 @@ void keep_applied_configuration(const Configuration& applied, Configuration* fil
 void carry_over_at_reload(const Configuration& current, Configuration* fresh) {
   if (fresh->is_empty && !current.is_empty)
     throw ConfigError("the configuration file is empty; to remove all of its contents, write {}");
+  // A follower does not know what is applied. It decides when it is elected.
+  if (current.applied.ldap != AppliedState::Ldap::kUnknown)
+    activate_ldap(&current, /*may_refuse=*/true, fresh);
   carry_over(current, fresh);
   keep_guest_local(current, fresh);
   ConfiguredNames names;

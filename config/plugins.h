@@ -12,6 +12,7 @@ inline constexpr auto kBuiltInPlugins =
     std::to_array<std::string_view>({kAmqp10Plugin,
                                      "rabbitmq_auth_backend_cache",
                                      "rabbitmq_auth_backend_http",
+                                     "rabbitmq_auth_backend_ldap",
                                      "rabbitmq_auth_backend_oauth2",
                                      "rabbitmq_auth_mechanism_ssl",
                                      "rabbitmq_consistent_hash_exchange",

@@ -22,8 +22,8 @@ RUN . server/packages.sh && \
 FROM debian:bookworm-slim
 RUN apt-get update -qq && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-      ca-certificates libcurl4 libfmt9 libpcre2-8-0 libsimdjson14 libspdlog1.10 libsqlite3-0 libssl3 \
-      libyaml-cpp0.7 && \
+      ca-certificates libcurl4 libfmt9 libldap-2.5-0 libpcre2-8-0 libsimdjson14 libspdlog1.10 libsqlite3-0 \
+      libssl3 libyaml-cpp0.7 && \
     rm -rf /var/lib/apt/lists/* && \
     groupadd --system --gid 999 leveret && \
     useradd --system --uid 999 --gid leveret --no-create-home --home-dir /var/lib/leveret \

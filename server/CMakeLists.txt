@@ -54,9 +54,9 @@ module(links/transfer link_loops amqp_client clients control auth net loop proce
 module(links/shovels transfer link_loops amqp_client clients control events queues auth net loop process)
 module(links/federation transfer link_loops amqp_client clients control events queues auth net loop process)
 
-module(management/statistics COLD mqtt retained replication clients control queues durability alarms auth loop process counters)
+module(management/statistics COLD mqtt retained replication clients control queues durability alarms auth net loop process counters)
 module(management/ui COLD http json)
-module(management/diagnosis COLD mqtt replication ui statistics routers transfer shovels federation clients control queues durability net loop options)
+module(management/diagnosis COLD mqtt replication ui statistics routers transfer shovels federation clients control queues durability auth net loop options)
 module(management/api COLD mqtt retained backup replication diagnosis ui transfer shovels federation statistics routers clients control queues auth rate_limits http loop process json)
 module(management/prometheus COLD mqtt api diagnosis retained replication statistics federation clients control queues http loop counters)
 
@@ -79,7 +79,9 @@ target_link_libraries(leveret_replication PRIVATE OpenSSL::Crypto SQLite::SQLite
 target_link_libraries(leveret_backup PRIVATE SQLite::SQLite3)
 target_link_libraries(leveret_retained PRIVATE SQLite::SQLite3)
 target_link_libraries(leveret_json PRIVATE leveret_boost_json)
-target_link_libraries(leveret_http PRIVATE ZLIB::ZLIB ${CMAKE_DL_LIBS})
+target_link_libraries(leveret_process PRIVATE ${CMAKE_DL_LIBS})
+target_link_libraries(leveret_http PRIVATE ZLIB::ZLIB)
+target_include_directories(leveret_auth SYSTEM PRIVATE ${LDAP_INCLUDE_DIR})
 target_include_directories(leveret_http SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
 target_link_libraries(leveret_net PUBLIC OpenSSL::SSL)
 target_link_libraries(leveret_gather PRIVATE OpenSSL::Crypto)

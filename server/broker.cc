@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "config/carry_over.h"
+#include "config/ldap/activation.h"
 #include "config/rabbitmq/compatible_version.h"
 #include "server/broker_progress.h"
 #include "server/core/alarms/alarms.h"
@@ -195,6 +196,13 @@ config::Configuration Broker::carry_over(const config::StoredDefinitions& stored
       (in_cluster() ? !replication_.all_have_read_file(applied.time_ms)
                     : replication_.end_promotion && !configuration_.forgets_last))
     config::keep_applied_configuration(last, &configuration_);
+  // Only the data tells whether LDAP may run, so its files may not have been read yet.
+  try {
+    credentials_.add_directory(configuration_.settings.auth, control_loop().clock());
+  } catch (const std::runtime_error& error) {
+    if (stored.vhosts.empty() && !in_cluster()) throw;
+    config::turn_ldap_off(error.what(), &configuration_);
+  }
   for (const std::string& notice : configuration_.notices) spdlog::warn("{}", notice);
   return last;
 }
@@ -312,7 +320,7 @@ void Broker::start() {
 }
 
 void Broker::open_ports() {
-  const auto note_expiries = [this] { node_->certificate_expiries.set(credentials_.expiries()); };
+  const auto note_expiries = [this] { node_->certificates.set(credentials_.certificate_report()); };
   if (replication_.ports) {
     // The process renews the certificates that it serves. This copy keeps the metrics current.
     renewal_ = std::make_unique<CertificateRenewal>(control_loop(), credentials_, note_expiries,
@@ -440,7 +448,7 @@ void Broker::publish_settings() {
   node_->configuration_findings.set(configuration_.findings);
   retained_store_of(loops_).set_limits(
       {settings->mqtt.retained_max_messages, settings->mqtt.retained_max_bytes});
-  node_->certificate_expiries.set(credentials_.expiries());
+  node_->certificates.set(credentials_.certificate_report());
   loops_.send_to_all(control_loop(), [settings, kept_bytes](Loop& loop) {
     queues_of(loop).keep_discards(kept_bytes, loop.loops().control().part<DiscardBudget>());
     paging_of(loop).set_plan(settings->memory);
@@ -468,7 +476,8 @@ void Broker::publish_users(const config::Catalog& before, const config::Catalog&
                     credentials_.service,
                     configuration_.settings.auth.methods,
                     credentials_.amqp && credentials_.amqp->settings().login_from ==
-                                             config::TlsSettings::LoginFrom::kSubject};
+                                             config::TlsSettings::LoginFrom::kSubject,
+                    credentials_.directory};
   if (node_->federation_name() != announced_cluster_name_) publish_settings();
   update_retained_vhosts(retained_store_of(loops_), before, in_force);
   node_->users.set(users);
@@ -516,6 +525,7 @@ void Broker::apply(const FilePlan& plan) {
   store_->store().set_max_format(configuration_.settings.max_store_format);
   if (!configuration_.settings.auth.oauth2) credentials_.issuer.reset();
   if (!configuration_.settings.auth.http) credentials_.service.reset();
+  if (!configuration_.settings.auth.ldap) credentials_.directory.reset();
   publish_settings();
   const bool lacks_file =
       configuration_.is_empty && !configuration_.file.empty() && !configuration_.forgets_last;

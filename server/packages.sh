@@ -6,7 +6,7 @@
 build_packages=(
   'g++>=4:12' 'cmake>=3.25' ninja-build ccache libjemalloc2 pkg-config
   'libboost-dev>=1.81|libboost1.81-dev' libspdlog-dev libyaml-cpp-dev libssl-dev libpcre2-dev
-  libre2-dev libsqlite3-dev libsimdjson-dev zlib1g-dev 'libcurl4-openssl-dev>=7.85' libjs-dygraphs
+  libre2-dev libsqlite3-dev libsimdjson-dev zlib1g-dev 'libcurl4-openssl-dev>=7.85' libldap-dev libjs-dygraphs
 )
 # The same as rust-version in server/ha/cluster/engine/Cargo.toml.
 rust_version=1.85

@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <filesystem>
 #include <fmt/ranges.h>
 #include <grp.h>
 #include <pwd.h>
@@ -15,6 +16,8 @@
 #include <unistd.h>
 #include <vector>
 
+#include "config/ldap/activation.h"
+#include "config/metadata/metadata_recovery.h"
 #include "config/metadata/remembered_row.h"
 #include "config/yaml/config_check.h"
 #include "config/yaml/input_files.h"
@@ -249,19 +252,41 @@ void become_image_user() {
     std::fputs("not checked: whether the user leveret can read the files\n", stderr);
 }
 
-void check_formation(const Options& options, leveret::config::Configuration* configuration) {
-  // `docker exec` does not run the entry point, which names the data directory.
-  std::string directory = configuration->settings.data_dir;
+std::string directory_to_check(const Options& options, const leveret::config::Settings& settings) {
+  if (!settings.data_dir.empty()) return settings.data_dir;
   try {
-    if (directory.empty())
-      directory = options.container ? leveret::ctl::find_data_directory()
-                                    : leveret::server::default_data_directory();
+    // `docker exec` does not run the entry point, which names the data directory.
+    return options.container ? leveret::ctl::find_data_directory()
+                             : leveret::server::default_data_directory();
   } catch (const leveret::server::DataDirectoryError&) {
-    directory = "/nonexistent";  // a user without a home can still check a file
+    return "/nonexistent";  // a user without a home can still check a file
   }
-  const leveret::server::ClusterFormation formation(options, *configuration, directory);
+}
+
+void check_formation(const Options& options, leveret::config::Configuration* configuration) {
+  const leveret::server::ClusterFormation formation(
+      options, *configuration, directory_to_check(options, configuration->settings));
   formation.apply(configuration);
   if (formation.is_node()) fmt::print(stderr, "{}\n", formation.describe());
+}
+
+// A broker that has data starts without an LDAP back end that cannot be used. Returns false then.
+bool check_ldap(const Options& options, leveret::config::Configuration* configuration) {
+  if (!configuration->ldap.is_pending) return true;
+  const std::filesystem::path directory = directory_to_check(options, configuration->settings);
+  std::error_code ignored;
+  const bool has_data = std::filesystem::exists(directory / leveret::config::kPrimaryFile, ignored);
+  leveret::config::activate_ldap(nullptr, /*may_refuse=*/!has_data, configuration);
+  if (!configuration->settings.auth.ldap || options.without_secrets)
+    return configuration->settings.auth.ldap.has_value();
+  try {
+    const leveret::server::SystemClock clock;
+    leveret::server::Credentials({}, clock).add_directory(configuration->settings.auth, clock);
+  } catch (const std::runtime_error& error) {
+    if (!has_data) throw;
+    leveret::config::turn_ldap_off(error.what(), configuration);
+  }
+  return configuration->settings.auth.ldap.has_value();
 }
 
 int check_config(const Options& options) {
@@ -270,6 +295,7 @@ int check_config(const Options& options) {
   // These checks run on other machines, which have neither the node's name nor its cookie.
   if (options.route_tests.empty() && !options.without_secrets)
     check_formation(options, &configuration);
+  const bool has_valid_ldap = check_ldap(options, &configuration);
   leveret::server::ConfiguredRoutes routes(configuration);
   for (const std::string& refusal : routes.refusals()) configuration.notices.push_back(refusal);
   for (const std::string& notice : configuration.notices) {
@@ -291,6 +317,7 @@ int check_config(const Options& options) {
   const bool skips_entries = std::ranges::any_of(
       configuration.skipped, [](const auto& it) { return it.misspelt_keys.empty(); });
   std::puts(skips_entries                 ? "the configuration loads, but entries are skipped"
+            : !has_valid_ldap             ? "the configuration loads, but LDAP stays off"
             : options.config_file.empty() ? "the built-in configuration is valid"
                                           : "configuration is valid");
   return 0;

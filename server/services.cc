@@ -44,11 +44,11 @@ HttpPlan Services::plan_management(HttpRequest& request) {
       return redirect;
     }
     // A prefix such as /api must not hide the usual paths.
-    if (rest->empty() || rest->front() == "api" ||
-        find_ui_file(fmt::to_string(fmt::join(*rest, "/"))) != nullptr)
+    if (rest->empty() || rest->front() == "api" || rest->front() == "login" || is_ui_path(*rest))
       request.path = std::move(*rest);
   }
-  if (!request.path.empty() && request.path.front() == "api") return api_.plan(request);
+  if ((!request.path.empty() && request.path.front() == "api") || is_portal_login(request))
+    return api_.plan(request);
   return HttpTask{&files_, request.peer.host, kHttpSmallBody, [](const HttpRequest& whole) {
                     auto file = serve_ui_file(whole);
                     return file ? std::move(*file) : error_response(ApiError::not_found());

@@ -80,7 +80,7 @@ auto stored_members(AppliedState& it) {
   return std::tie(it.version, it.file.digest, it.file.time_ms, it.holds, it.absent_parameters,
                   it.http_auth_digest, it.oauth_digest, it.alternates, it.held_discard_bytes,
                   it.other_exchange_arguments, it.unmatched_entries, it.waiting_exchanges,
-                  it.queue_arguments);
+                  it.queue_arguments, it.ldap_digest, it.ldap, it.ldap_queries);
 }
 // The settings that decide about access, or about how long messages are kept.
 auto stored_members(Settings& it) {
@@ -102,6 +102,19 @@ auto stored_members(HttpAuthSettings& it) {
 auto stored_members(OAuthSettings& it) {
   return std::tie(it.resource_server_id, it.issuer, it.jwks_url, it.algorithms, it.scope_prefix,
                   it.additional_scopes_key, it.verify_aud, it.require_exp);
+}
+auto stored_members(LdapUserSearch& it) {
+  return std::tie(it.base, it.attribute, it.value);
+}
+auto stored_members(LdapGroup& it) {
+  return std::tie(it.dn, it.tags, it.permissions, it.topic_permissions);
+}
+auto stored_members(LdapQueries& it) {
+  return std::tie(it.tags, it.vhost_access, it.resource_access, it.topic_access);
+}
+auto stored_members(LdapSettings& it) {
+  return std::tie(it.user_dn, it.bind_name, it.search, it.user_filter, it.groups, it.queries,
+                  it.internal_permissions, it.group_base, it.member_attributes, it.nested_groups);
 }
 auto stored_members(Configuration& it) {
   return std::tie(it.file, it.definitions, it.users_configured, it.opens_container_listeners,
@@ -208,6 +221,10 @@ std::string digest_of_oauth(const AuthSettings& auth) {
   return digest;
 }
 
+std::string digest_of_ldap(const std::optional<LdapSettings>& ldap) {
+  return ldap ? digest_of_members(ldap) : "";
+}
+
 bool may_hold_password(const ParameterDefinition& parameter) {
   return parameter.value.find('@') != std::string::npos ||
          parameter.value.find("password") != std::string::npos;
@@ -246,8 +263,11 @@ FileIdentity identity_of(const Configuration& file, std::int64_t read_at_ms) {
   for (UserDefinition& user : all.users) {
     if (!user.password.text.empty()) user.password_hash = secret.empty() ? "" : user.password.text;
   }
+  // Without LDAP, this is the digest that earlier releases compute.
+  const std::string services = digest_of_oauth(settings.auth) + digest_of_ldap(settings.auth.ldap) +
+                               digest_of_ldap(file.ldap.pending);
   return {digest_of_members(secret, all, all.parameters, settings, file.loopback_users_configured,
-                            settings.auth.http, digest_of_oauth(settings.auth)),
+                            settings.auth.http, services),
           read_at_ms};
 }
 
@@ -284,6 +304,10 @@ void copy_replicated(const Configuration& applied, Configuration* file) {
     auth.oauth2.reset();
     report("auth.oauth2");
   }
+  if (digest_of_ldap(auth.ldap) != applied.applied.ldap_digest) {
+    auth.ldap.reset();
+    report("auth.ldap");
+  }
 }
 
 Change remembered_row(const Configuration& applied) {
@@ -294,6 +318,7 @@ Change remembered_row(const Configuration& applied) {
   } else if (!kept.is_outdated) {
     kept.applied.http_auth_digest = digest_of_members(kept.settings.auth.http);
     kept.applied.oauth_digest = digest_of_oauth(kept.settings.auth);
+    kept.applied.ldap_digest = digest_of_ldap(kept.settings.auth.ldap);
   }
   std::erase_if(kept.findings,
                 [](const auto& it) { return std::string_view(it.trouble) != kDefinitionsEmpty; });

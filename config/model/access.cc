@@ -1,7 +1,6 @@
 #include "config/model/access.h"
 
 #include <atomic>
-#include <cctype>
 #include <set>
 #include <utility>
 
@@ -19,17 +18,6 @@ Pattern compile_or_nothing(const std::string& pattern) {
   return Pattern::compile(pattern, &error).value_or(Pattern());
 }
 
-// The name as a pattern for itself, inside a character class as well as outside.
-std::string quote(std::string_view name) {
-  std::string result;
-  for (const char c : name) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte < 0x80 && std::isalnum(byte) == 0) result += '\\';
-    result += c;
-  }
-  return result;
-}
-
 constexpr std::string_view kClientIdVariable = "{client_id}";
 
 std::string replace_variable(std::string pattern, std::string_view variable,
@@ -42,13 +30,13 @@ std::string replace_variable(std::string pattern, std::string_view variable,
   return pattern;
 }
 
-// RabbitMQ inserts the bare name. Quoting it keeps a user named "a.b" out of the topics of "axb".
-std::string expand(std::string pattern, const PermissionDefinition& permission) {
-  pattern = replace_variable(std::move(pattern), "{username}", quote(permission.user));
-  return replace_variable(std::move(pattern), "{vhost}", quote(permission.vhost));
-}
-
 }  // namespace
+
+// RabbitMQ inserts the bare name. Quoting it keeps a user named "a.b" out of the topics of "axb".
+std::string expand_names(std::string pattern, const PermissionDefinition& permission) {
+  pattern = replace_variable(std::move(pattern), "{username}", Pattern::quote(permission.user));
+  return replace_variable(std::move(pattern), "{vhost}", Pattern::quote(permission.vhost));
+}
 
 Rights::Rights() : version_(last_version.fetch_add(1, std::memory_order_relaxed) + 1) {}
 
@@ -60,8 +48,8 @@ VhostAccess::VhostAccess(const PermissionDefinition& permission,
   for (const TopicPermissionDefinition& topic : topic_permissions) {
     if (topic.user != permission.user || topic.vhost != permission.vhost) continue;
     TopicPermissionDefinition expanded = topic;
-    expanded.write = expand(topic.write, permission);
-    expanded.read = expand(topic.read, permission);
+    expanded.write = expand_names(topic.write, permission);
+    expanded.read = expand_names(topic.read, permission);
     topics_.try_emplace(topic.exchange, TopicPatterns{compile_or_nothing(expanded.write),
                                                       compile_or_nothing(expanded.read)});
     if ((expanded.write + expanded.read).find(kClientIdVariable) != std::string::npos)
@@ -74,7 +62,7 @@ std::shared_ptr<const Rights> VhostAccess::for_client(std::string_view client_id
   // The copy has the version of this object. That is safe, because a connection never has both.
   auto copy = std::make_shared<VhostAccess>(*this);
   copy->per_client_ = std::vector<TopicPermissionDefinition>();
-  const auto compile = [id = quote(client_id)](const std::string& pattern) {
+  const auto compile = [id = Pattern::quote(client_id)](const std::string& pattern) {
     return compile_or_nothing(replace_variable(pattern, kClientIdVariable, id));
   };
   // A read pattern is applied to binding keys, in which such an id would stand for all clients.

@@ -54,6 +54,9 @@ class Rights {
   const std::uint64_t version_;
 };
 
+// Replaces {username} and {vhost} in a pattern by the literal names in `permission`.
+std::string expand_names(std::string pattern, const PermissionDefinition& permission);
+
 // The rights of one of the broker's own users. Immutable: shared by its sessions on every loop.
 class VhostAccess final : public Rights {
  public:

@@ -12,8 +12,9 @@ namespace {
 ErlangSource read_erlang_file(std::string path) {
   if (!path.ends_with(".config")) path += ".config";
   std::error_code ignored;
-  const bool exists = std::filesystem::is_regular_file(path, ignored);
-  return {path, true, settings_of_erlang_file(exists ? read_text_file(path) : "")};
+  std::optional<std::string> text;
+  if (std::filesystem::is_regular_file(path, ignored)) text = read_text_file(path);
+  return {path, true, settings_of_erlang_file(text.value_or("")), text};
 }
 
 }  // namespace
@@ -28,6 +29,7 @@ std::vector<ErlangSource> read_erlang_sources(const std::string& main_file) {
   const char* named = std::getenv("RABBITMQ_ADVANCED_CONFIG_FILE");
   if (named != nullptr && *named != '\0') advanced = named;
   std::vector<ErlangSource> sources{read_old_format_file(main_file), read_erlang_file(advanced)};
+  sources.back().is_named = named != nullptr && *named != '\0';
   for (const char* name : {"RABBITMQ_SERVER_ERL_ARGS", "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS",
                            "RABBITMQ_SERVER_START_ARGS"}) {
     if (const char* value = std::getenv(name))

@@ -14,6 +14,8 @@ struct ErlangSource {
   std::string name;  // of the file or variable
   bool is_file = false;
   std::vector<ErlangSetting> settings;
+  std::optional<std::string> text = {};  // of a file that exists
+  bool is_named = false;                 // a variable names the file
 };
 
 // The file in the old format, such as rabbitmq.config, that can replace `main_file`.

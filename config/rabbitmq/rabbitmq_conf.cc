@@ -286,7 +286,7 @@ RabbitmqConf parse_rabbitmq_conf(const std::string& text, const std::string& nam
   convert_network(conf, &result.root);
   result.plugin_listeners = convert_protocols(conf, &result.root);
   result.lists_anonymous = convert_amqp10(conf, &result.root);
-  convert_auth(conf, &result.root);
+  convert_auth(conf, &result);
   convert_loopback_users(conf, &result.root);
   convert_default_user(conf, &result);
   convert_event_exchange(conf, &result.root);

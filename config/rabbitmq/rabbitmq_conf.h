@@ -7,6 +7,7 @@
 
 #include "config/model/vhost_defaults.h"
 #include "config/settings.h"
+#include "config/yaml/yaml_loader.h"
 #include "config/yaml/yaml_tree.h"
 
 namespace leveret::config {
@@ -29,6 +30,8 @@ struct RabbitmqConf {
   std::string cluster_name;
   std::string metrics_path;
   bool lists_anonymous = false;  // in auth_mechanisms
+  LdapOrigin ldap;
+  YamlNode pending_ldap;  // the section for LdapOrigin::pending
 };
 
 // Reads the drop-ins too. *notices gets a line for each key that has no effect. Throws ConfigError

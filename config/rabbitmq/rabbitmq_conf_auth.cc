@@ -5,7 +5,10 @@
 #include <vector>
 
 #include "config/access_settings.h"
+#include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/rabbitmq/rabbitmq_conf_ldap.h"
 #include "config/rabbitmq/rabbitmq_conf_settings.h"
+#include "protocol/base/url.h"
 #include "protocol/base/words.h"
 
 // The keys of rabbitmq.conf that say who may log in, and how.
@@ -14,58 +17,144 @@ namespace leveret::config {
 
 namespace {
 
-// The name in auth.backends for a module or its alias. Empty: Leveret has no such back end.
-std::string backend_name(ConfSettings& conf, std::string_view value) {
-  static constexpr std::string_view kPrefix = "rabbit_auth_backend_";
-  const auto without_prefix = [](std::string_view name) {
-    return name.starts_with(kPrefix) ? name.substr(kPrefix.size()) : name;
-  };
-  value = without_prefix(value);
-  if (value == "cache") {
-    // Here the cache could stand for one back end that authenticates and another that authorizes.
-    if (conf.peek("auth_cache.cached_backend.") != nullptr) return "";
-    const ConfSetting* cached = conf.take("auth_cache.cached_backend");
-    value = cached != nullptr ? without_prefix(cached->value) : "internal";
-  }
-  if (value == "oauth") value = "oauth2";
-  return has_word(kAuthBackends, value) ? std::string(value) : "";
+std::string backend_name(std::string_view module) {
+  constexpr std::string_view kPrefix = "rabbit_auth_backend_";
+  if (module.starts_with(kPrefix)) module.remove_prefix(kPrefix.size());
+  return module == "oauth" ? "oauth2" : std::string(module);
 }
 
-// `prefix`.N names a back end. `prefix`.N.authn and .authz name one for each of the two steps.
-std::vector<std::string> read_backends(ConfSettings& conf, const std::string& prefix) {
+// One entry of auth_backends, by the names in auth.backends.
+struct BackendEntry {
+  std::string authn, authz;
+  bool is_cached = false;
+
+  bool is_supported() const {
+    return has_word(kAuthBackends, authn) &&
+           (authz == authn || (authn == "ldap" && authz == "internal"));
+  }
+};
+
+// `key` names a back end. `key`.authn and `key`.authz name one for each of the two steps.
+BackendEntry read_steps(ConfSettings& conf, const std::string& key) {
+  const ConfSetting* both = conf.take(key);
+  const ConfSetting* authn = conf.take(key + ".authn");
+  const ConfSetting* authz = conf.take(key + ".authz");
+  if (both != nullptr && authn != nullptr &&
+      backend_name(both->value) != backend_name(authn->value))
+    return {};
+  if (authn == nullptr) authn = both;
+  if (authn == nullptr) return {};
+  return {backend_name(authn->value), backend_name((authz != nullptr ? authz : authn)->value)};
+}
+
+BackendEntry read_backend_entry(ConfSettings& conf, const std::string& key) {
+  const std::string cached_key = "auth_cache.cached_backend";
+  BackendEntry entry = read_steps(conf, key);
+  if (entry.authn != "cache" && entry.authz != "cache") return entry;
+  const BackendEntry cached = conf.peek(cached_key) != nullptr
+                                  ? read_steps(conf, cached_key)
+                                  : BackendEntry{"internal", "internal"};
+  // Earlier releases have ignored this form, and an upgrade must not turn it on.
+  if (conf.peek(cached_key + ".") != nullptr && cached.authn != "ldap") return {};
+  return {entry.authn == "cache" ? cached.authn : entry.authn,
+          entry.authz == "cache" ? cached.authz : entry.authz, /*is_cached=*/true};
+}
+
+struct BackendList {
   std::vector<std::string> names;
+  LdapEntry ldap;
+  bool ends_with_ldap = false;  // which follows another back end
+
+  void remove_ldap() {
+    std::erase(names, "ldap");
+    ldap = {};
+    ends_with_ldap = false;
+  }
+};
+
+BackendList read_backends(ConfSettings& conf, const std::string& prefix) {
+  BackendList list;
   ConfSettings::List unsupported;
   constexpr const char* kSupported =
-      "Leveret supports internal, oauth2, http and cache, each for both authentication and "
-      "authorization";
+      "Leveret supports internal, oauth2, http, ldap and cache, each for both authentication and "
+      "authorization, and ldap with internal authorization";
   const auto refuse = [&conf](const ConfSetting& setting) {
     conf.fail(setting, std::string("cannot be honoured: ") + kSupported +
                            ". Without this entry, other users could log in. Replace or remove it.");
   };
   for (const ConfSetting* setting : conf.take_numbered(prefix)) {
     const auto [number, step] = split_at(std::string_view(setting->key).substr(prefix.size()), '.');
-    const std::string entry = prefix + std::string(number);
-    std::string name = backend_name(conf, setting->value);
+    const std::string key = prefix + std::string(number);
     if (!step.empty() && step != "authn" && step != "authz") refuse(*setting);
-    if (step == "authz" && !conf.take(entry + ".authn") && !conf.take(entry)) refuse(*setting);
-    for (const char* suffix : {"", ".authn", ".authz"}) {
-      const ConfSetting* part = conf.take(entry + suffix);
-      if (part != nullptr && backend_name(conf, part->value) != name) name.clear();
-    }
-    if (name.empty()) {
+    if (step == "authz" && !conf.take(key + ".authn") && !conf.take(key)) refuse(*setting);
+    const BackendEntry entry = read_backend_entry(conf, key);
+    const bool is_ldap = entry.authn == "ldap";
+    const LdapEntry ldap{setting, entry.authz == "internal", entry.is_cached};
+    const bool is_second_ldap = is_ldap && list.ldap.setting != nullptr &&
+                                list.ldap.internal_permissions != ldap.internal_permissions;
+    if (!entry.is_supported() || is_second_ldap || (is_ldap && !unsupported.empty())) {
       unsupported.push_back(setting);
-    } else if (!unsupported.empty()) {
-      refuse(*unsupported.front());
-    } else if (!has_word(names, name)) {
-      names.push_back(std::move(name));
+      continue;
     }
+    if (!unsupported.empty()) refuse(*unsupported.front());
+    if (!is_ldap) list.ends_with_ldap = false;
+    if (has_word(list.names, entry.authn)) continue;
+    if (is_ldap) list.ldap = ldap;
+    list.ends_with_ldap = is_ldap && !list.names.empty();
+    list.names.push_back(entry.authn);
   }
   // A back end at the end of the list only admits further users, so leaving it out is safe.
   for (const ConfSetting* setting : unsupported) {
-    if (names.empty()) refuse(*setting);
+    if (list.names.empty()) refuse(*setting);
     conf.note(*setting, std::string("has no effect, and its users cannot log in: ") + kSupported);
   }
-  return names;
+  return list;
+}
+
+// The management API may have a list of its own, which has to admit the same users.
+void check_http_backends(ConfSettings& conf, const BackendList& amqp, bool ignores_last_ldap) {
+  const ConfSetting* first = conf.peek("http_dispatch.auth_backends.");
+  if (first == nullptr) return;
+  BackendList http = read_backends(conf, "http_dispatch.auth_backends.");
+  if (ignores_last_ldap && http.ends_with_ldap) http.remove_ldap();
+  if (http.names == amqp.names && http.ldap.internal_permissions == amqp.ldap.internal_permissions)
+    return;
+  conf.fail(*first,
+            "cannot be honoured: the management API uses the same back ends as AMQP. Remove the "
+            "key, or make the list equal to auth_backends.");
+}
+
+// Adds the section for LDAP to *auth, or leaves it pending. Removes from *list what does not run.
+void convert_directory(ConfSettings& conf, BackendList* list, YamlNode* auth, RabbitmqConf* out) {
+  const ConfSetting* enabled =
+      list->ldap.setting != nullptr ? conf.take("auth_ldap.enabled") : nullptr;
+  if (enabled != nullptr && !conf.boolean(*enabled)) {
+    list->remove_ldap();
+    if (list->names.empty()) conf.fail(*enabled, "leaves no way to log in. List another back end.");
+    conf.take_all("auth_ldap.");
+  }
+  if (list->ldap.setting == nullptr) {
+    for (const ConfSetting* unused : conf.rest()) {
+      if (!unused->key.starts_with("auth_ldap.") &&
+          !(unused->key.starts_with("http_dispatch.") && backend_name(unused->value) == "ldap"))
+        continue;
+      conf.note(*conf.take(unused->key), "has no effect, because auth_backends does not list ldap");
+    }
+    return check_http_backends(conf, *list, /*ignores_last_ldap=*/true);
+  }
+  if (!list->ends_with_ldap || enabled != nullptr) {
+    check_http_backends(conf, *list, /*ignores_last_ldap=*/false);
+    return conf_set(auth, "ldap", convert_ldap(conf, list->ldap, &out->ldap));
+  }
+  out->ldap.is_pending = true;
+  try {
+    out->pending_ldap = convert_ldap(conf, list->ldap, &out->ldap);
+    check_http_backends(conf, *list, /*ignores_last_ldap=*/false);
+  } catch (const ConfigError& error) {
+    out->ldap.error = error.what();
+  }
+  list->remove_ldap();
+  check_http_backends(conf, *list, /*ignores_last_ldap=*/true);
 }
 
 void convert_mechanisms(ConfSettings& conf, YamlNode* auth) {
@@ -129,25 +218,23 @@ void convert_scope_aliases(ConfSettings& conf, YamlNode* oauth) {
   }
 }
 
-void convert_sign_on(ConfSettings& conf, YamlNode* oauth) {
-  const ConfSetting* enabled = conf.take("management.oauth_enabled");
-  const ConfSetting* client = conf.take("management.oauth_client_id");
-  const ConfSetting* secret = conf.take("management.oauth_client_secret");
-  const ConfSetting* scopes = conf.take("management.oauth_scopes");
-  const ConfSetting* authorization = conf.take("auth_oauth2.authorization_endpoint");
-  const ConfSetting* token = conf.take("auth_oauth2.token_endpoint");
-  if (enabled == nullptr || !conf.boolean(*enabled)) return;
-  if (client == nullptr || authorization == nullptr || token == nullptr) {
-    conf.note(*enabled,
-              "has no effect: single sign-on also needs management.oauth_client_id, "
-              "auth_oauth2.authorization_endpoint and auth_oauth2.token_endpoint");
-    return;
-  }
-  conf_copy(oauth, "sign_on.authorization_url", authorization);
-  conf_copy(oauth, "sign_on.token_url", token);
-  conf_copy(oauth, "sign_on.client_id", client);
-  conf_copy(oauth, "sign_on.client_secret", secret);
-  conf_copy(oauth, "sign_on.scopes", scopes);
+// Only RabbitMQ's examples have these keys.
+void convert_oauth_proxy(ConfSettings& conf, bool has_auth_service, YamlNode* auth) {
+  const std::string prefix = "auth_oauth2.proxy.";
+  const ConfSetting* host = conf.take(prefix + "host");
+  if (host == nullptr) return;
+  if (has_auth_service)
+    conf.fail(*host, "cannot be honoured: the auth service would use the proxy too. Use YAML.");
+  const auto value = [&](const char* key) {
+    const ConfSetting* setting = conf.take(prefix + key);
+    return setting == nullptr ? "" : percent_encode(setting->value);
+  };
+  const std::string login = value("username") + ":" + value("password");
+  const std::string port = value("port");
+  conf_set(auth, "proxy",
+           conf_scalar("http://" + (login == ":" ? "" : login + "@") + host->value +
+                           (port.empty() ? "" : ":" + port),
+                       host->value_place));
 }
 
 YamlNode convert_oauth(ConfSettings& conf, const ConfSetting& cause) {
@@ -215,18 +302,15 @@ YamlNode convert_auth_service(ConfSettings& conf, const ConfSetting& cause) {
 
 }  // namespace
 
-void convert_auth(ConfSettings& conf, YamlNode* root) {
+void convert_auth(ConfSettings& conf, RabbitmqConf* out) {
   const ConfSetting* first = conf.peek("auth_backends.");
-  const std::vector<std::string> backends = first != nullptr ? read_backends(conf, "auth_backends.")
-                                                             : std::vector<std::string>{"internal"};
-  const ConfSetting* for_http = conf.peek("http_dispatch.auth_backends.");
-  if (for_http != nullptr && read_backends(conf, "http_dispatch.auth_backends.") != backends) {
-    conf.fail(*for_http,
-              "cannot be honoured: the management API uses the same back ends as AMQP. Remove the "
-              "key, or make the list equal to auth_backends.");
-  }
+  BackendList list =
+      first != nullptr ? read_backends(conf, "auth_backends.") : BackendList{{"internal"}, {}};
   YamlNode auth;
+  convert_directory(conf, &list, &auth, out);
+  const std::vector<std::string>& backends = list.names;
   for (const std::string& name : backends) conf_append(&auth, "backends", conf_scalar(name, {}));
+  if (has_word(backends, "oauth2")) convert_oauth_proxy(conf, has_word(backends, "http"), &auth);
   for (const std::string name : {"oauth2", "http"}) {
     if (first != nullptr && has_word(backends, name)) {
       conf_set(&auth, name,
@@ -246,7 +330,7 @@ void convert_auth(ConfSettings& conf, YamlNode* root) {
       conf.note(*hashing, "has no effect: new passwords are hashed with PBKDF2");
     }
   }
-  conf_set(root, "auth", std::move(auth));
+  conf_set(&out->root, "auth", std::move(auth));
 }
 
 }  // namespace leveret::config

@@ -69,11 +69,14 @@ void convert_peer_checks(ConfSettings& conf, const std::string& prefix, YamlNode
     conf.fail(*required, "requires client certificates, but they are not verified. Set " + prefix +
                              "verify = verify_peer, or remove this key.");
   }
+  const ConfSetting* list = conf.take(prefix + "crlfile");
+  conf_copy(tls, "crl", list);
   const ConfSetting* revocation = conf.take(prefix + "crl_check");
-  if (revocation != nullptr && revocation->value != "false") {
+  if (revocation != nullptr && revocation->value != "false" && list == nullptr) {
     conf.fail(*revocation,
-              "cannot be honoured: Leveret does not check revocation lists, so revoked "
-              "certificates would be accepted. Remove the key if that is acceptable.");
+              "cannot be honoured: Leveret does not download revocation lists, so revoked "
+              "certificates would be accepted. Put the lists in a file, and set " +
+                  prefix + "crlfile.");
   }
 }
 

@@ -118,6 +118,9 @@ class ListenerKeys {
       conf_.fail(first, "needs a certificate. Set " + prefix_ + "ssl.certfile.");
     if (!has_own) return true;
     convert_certificate_login(conf_, &own);
+    if (const YamlNode* lists = shared != nullptr ? child_of(*shared, "crl") : nullptr;
+        lists != nullptr && child_of(own, "crl") == nullptr)
+      conf_set(&own, "crl", *lists);
     if (shared == nullptr) {
       conf_set(root_, "tls", std::move(own));
     } else if (effective_tls(*shared) != effective_tls(own)) {

@@ -138,11 +138,22 @@ std::set<std::string> rabbitmq_drop_ins(const std::string& name) {
 
 ConfSettings::ConfSettings(const std::string& text, const std::string& name,
                            std::deque<std::string>* files, std::vector<std::string>* notices)
-    : name_(name), notices_(notices) {
+    : name_(name), files_(files), notices_(notices) {
   std::vector<ConfSetting> all;
   const auto read = [&](const std::string& lines, const std::string* file) {
+    // A value between two ''' has several lines. LDAP queries are written so.
+    constexpr std::string_view kLongQuote = "'''";
+    bool is_in_value = false;
     each_line(lines, [&](std::string_view line, int number) {
-      auto setting = split_setting(line, number, file);
+      if (is_in_value) {
+        is_in_value = trim_setting(line) != kLongQuote;
+        std::string& value = all.back().value;
+        if (is_in_value) value.append(value.empty() ? "" : "\n").append(trim_setting(line));
+        return true;
+      }
+      is_in_value = trim_setting(split_at(line, '=').second) == kLongQuote;
+      auto setting =
+          split_setting(is_in_value ? line.substr(0, line.find('=') + 1) : line, number, file);
       if (!setting) {
         throw ConfigError(place_text(name, {number, 1, file}) +
                           "not a setting of rabbitmq.conf; expected KEY = VALUE or KEY = 'VALUE'");
@@ -151,6 +162,7 @@ ConfSettings::ConfSettings(const std::string& text, const std::string& name,
       all.push_back(*std::move(setting));
       return true;
     });
+    if (is_in_value) fail(all.back(), "has a value that does not end. Add a line with '''.");
   };
   read(text, nullptr);
   const std::set<std::string> drop_ins = rabbitmq_drop_ins(name);

@@ -15,6 +15,8 @@
 // The lines of a rabbitmq.conf, and helpers that build Leveret's configuration tree from them.
 namespace leveret::config {
 
+struct RabbitmqConf;
+
 struct ConfSetting {
   std::string key;
   std::string value;  // with $(...) replaced
@@ -38,6 +40,9 @@ class ConfSettings {
 
   // Of the main file.
   const std::string& name() const { return name_; }
+
+  // Returns the name for the places in a further file.
+  const std::string* add_file(const std::string& name) { return &files_->emplace_back(name); }
 
   // Null: the key is not set.
   const ConfSetting* take(std::string_view key);
@@ -68,6 +73,7 @@ class ConfSettings {
   std::string replacement(ConfSetting* setting, const std::string& reference, int depth);
 
   const std::string& name_;
+  std::deque<std::string>* const files_;
   std::vector<std::string>* const notices_;
   std::vector<ConfSetting> settings_;
   std::map<std::string, std::size_t, std::less<>> positions_;
@@ -100,8 +106,10 @@ std::vector<Listener> convert_protocols(ConfSettings& conf, YamlNode* root);
 // Returns whether auth_mechanisms lists ANONYMOUS. Only then may other hosts use that mechanism,
 // because the file may have set anonymous_login_user for MQTT or STOMP.
 bool convert_amqp10(ConfSettings& conf, YamlNode* root);
-// rabbitmq_conf_auth.cc: back ends, mechanisms, OAuth 2 and the HTTP auth service.
-void convert_auth(ConfSettings& conf, YamlNode* root);
+// rabbitmq_conf_auth.cc: back ends and mechanisms.
+void convert_auth(ConfSettings& conf, RabbitmqConf* out);
+// rabbitmq_conf_sign_on.cc: discovery and single sign-on, for the section auth.oauth2.
+void convert_sign_on(ConfSettings& conf, YamlNode* oauth);
 // rabbitmq_conf_vhosts.cc
 VhostDefaults read_vhost_defaults(ConfSettings& conf);
 

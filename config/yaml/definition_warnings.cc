@@ -112,8 +112,8 @@ class DefinitionWarnings {
     const std::vector<AuthBackend>& backends = auth.methods.backends;
     if (std::find(backends.begin(), backends.end(), AuthBackend::kInternal) == backends.end())
       return;
-    // An OAuth 2 server or an auth service can grant a tag to users that the file does not have.
-    if (configuration_.settings.management.enabled && !auth.oauth2 && !auth.http &&
+    // The other back ends can grant a tag to users that the file does not have.
+    if (configuration_.settings.management.enabled && !auth.oauth2 && !auth.http && !auth.ldap &&
         std::none_of(all_.users.begin(), all_.users.end(), may_use_management_api)) {
       warn(section,
            "none of these users can log in to the management UI or the HTTP API; give a user a "

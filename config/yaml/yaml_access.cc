@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,9 +19,11 @@
 namespace leveret::config::yaml_keys {
 namespace {
 
-// Resolves a path relative to the configuration file. Returns an empty text if the key is missing.
-std::string path_from_config(const std::optional<YamlValue>& value) {
-  return value ? std::filesystem::path(value->file()).parent_path() / value->path() : "";
+std::vector<std::string> read_paths(const YamlValue& value) {
+  if (value.node().kind != YamlNode::Kind::kSequence) return {path_from_config(value)};
+  std::vector<std::string> paths;
+  for (const YamlValue& item : value.items()) paths.push_back(path_from_config(item));
+  return paths;
 }
 
 std::string text_or(const std::optional<YamlValue>& value, const std::string& otherwise = "") {
@@ -99,6 +102,7 @@ constexpr YamlKey kTlsKeys[] = {
     {"key_password", kText},
     {"more_certificates", kList, &kCertificate},
     key<&TlsSettings::ca_file, path_from_config>("ca"),
+    key<&TlsSettings::crl_files, read_paths>("crl", kText | kList),
     choice<&TlsSettings::client_certificates>("client_certificates", kClientCertificates),
     choice<&TlsSettings::login_from>("login_from", kLoginSources),
     choice<&TlsSettings::only_1_3>("min_version", kTlsVersions),
@@ -119,19 +123,62 @@ constexpr YamlKey kHttpAuthKeys[] = {
     duration<&HttpAuthSettings::timeout_ms, 1>("timeout", 0, 60'000),
 };
 
+std::map<std::string, std::string> read_endpoint_params(const YamlValue& value) {
+  std::map<std::string, std::string> params;
+  for (const auto& [name, item] : value.entries()) {
+    if (has_word(SignOnSettings::kOwnParams, name))
+      item.fail("is set by the broker; expected another parameter");
+    params[name] = item.text();
+  }
+  return params;
+}
+
+bool read_redirect_path(const YamlValue& value) {
+  if (!has_word(SignOnSettings::kRedirectPaths, value.text()))
+    value.fail_expected("/ or " + std::string(SignOnSettings::kRedirectPaths.back()));
+  return value.text() != "/";
+}
+
 constexpr YamlKey kSignOnKeys[] = {
-    key<&SignOnSettings::authorization_url, read_https_url>("authorization_url", kText | kRequired),
-    key<&SignOnSettings::token_url, read_https_url>("token_url", kText | kRequired),
-    key<&SignOnSettings::client_id, &YamlValue::text>("client_id", kText | kRequired),
+    key<&SignOnSettings::client_id, &YamlValue::text>("client_id"),
     key<&SignOnSettings::client_secret, &YamlValue::text>("client_secret"),
     key<&SignOnSettings::scopes, &YamlValue::text>("scopes"),
+    key<&SignOnSettings::uses_rabbitmq_redirect, read_redirect_path>("redirect_path"),
+    key<&SignOnSettings::discovery_url, read_https_url>("discovery_url"),
+    key<&SignOnSettings::authorization_url, read_https_url>("authorization_url"),
+    key<&SignOnSettings::token_url, read_https_url>("token_url"),
+    {"logout_url", kText},
+    key<&SignOnSettings::portal_url, read_http_url>("portal_url"),
+    key<&SignOnSettings::authorization_params, read_endpoint_params>("authorization_params",
+                                                                     kAnyMapping),
+    key<&SignOnSettings::token_params, read_endpoint_params>("token_params", kAnyMapping),
 };
 constexpr YamlMapping kSignOn{"auth.oauth2", kSignOnKeys};
 
+SignOnSettings read_sign_on(const YamlValue& value, const std::string& discovery_url) {
+  const YamlFields fields(value, kSignOn);
+  SignOnSettings result;
+  fields.read_into(&result);
+  if (const auto logout = fields.find("logout_url")) {
+    result.logs_out = !logout->is_off();
+    if (result.logs_out) result.logout_url = read_http_url(*logout);
+  }
+  if (!result.portal_url.empty()) return result;
+  fields.require("client_id");
+  if (result.discovery_url.empty()) result.discovery_url = discovery_url;
+  if (result.discovery_url.empty() &&
+      (result.authorization_url.empty() || result.token_url.empty())) {
+    value.fail(
+        "cannot find the provider; expected an issuer with an https address, or authorization_url "
+        "and token_url");
+  }
+  return result;
+}
+
 constexpr YamlKey kOAuthKeys[] = {
-    key<&OAuthSettings::resource_server_id, &YamlValue::name>("resource_server_id",
-                                                              kText | kRequired),
+    key<&OAuthSettings::resource_server_id, &YamlValue::name>("resource_server_id"),
     key<&OAuthSettings::issuer, &YamlValue::text>("issuer"),
+    key<&OAuthSettings::discovery_url, read_https_url>("discovery_url"),
     key<&OAuthSettings::jwks_url, read_https_url>("jwks_url"),
     {"key_files", kText | kList},
     key<&OAuthSettings::ca_file, path_from_config>("ca"),
@@ -143,7 +190,7 @@ constexpr YamlKey kOAuthKeys[] = {
     {"scope_aliases", kAnyMapping},
     flag<&OAuthSettings::verify_aud>("verify_aud"),
     flag<&OAuthSettings::require_exp>("require_exp"),
-    key<&OAuthSettings::sign_on, read_section<SignOnSettings>>("sign_on", 0, &kSignOn),
+    {"sign_on", 0, &kSignOn},
 };
 constexpr YamlMapping kOAuth{"auth.oauth2", kOAuthKeys};
 
@@ -151,6 +198,13 @@ OAuthSettings read_oauth(const YamlValue& value) {
   const YamlFields fields(value, kOAuth);
   OAuthSettings result;
   fields.read_into(&result);
+  if (result.discovery_url.empty() && result.issuer.starts_with("https:"))
+    result.discovery_url = discovery_url_of(result.issuer);
+  if (const auto sign_on = fields.find("sign_on"))
+    result.sign_on = read_sign_on(*sign_on, result.discovery_url);
+  if (result.resource_server_id.empty() && result.sign_on)
+    result.resource_server_id = result.sign_on->client_id;
+  if (result.resource_server_id.empty()) fields.require("resource_server_id");
   if (const auto files = fields.find("key_files")) {
     for (const YamlValue& file : files->items()) result.key_files.push_back(path_from_config(file));
   }
@@ -193,7 +247,8 @@ std::vector<std::size_t> read_choices(const YamlValue& value,
 
 void read_backend_list(const YamlValue& value, AuthSettings* auth) {
   const std::vector<std::size_t> listed = read_choices(value, kAuthBackends);
-  const std::array has_section{true, auth->oauth2.has_value(), auth->http.has_value()};
+  const std::array has_section{true, auth->oauth2.has_value(), auth->http.has_value(),
+                               auth->ldap.has_value()};
   for (std::size_t i = 1; i < has_section.size(); ++i) {
     const bool is_listed = std::find(listed.begin(), listed.end(), i) != listed.end();
     if (is_listed == has_section[i]) continue;
@@ -213,6 +268,7 @@ constexpr YamlKey kAuthKeys[] = {
     {"password_hashing", 0, nullptr, kPasswordHashings},
     key<&AuthSettings::http, read_section<HttpAuthSettings>>("http", 0, &kHttpAuth),
     key<&AuthSettings::oauth2, read_oauth>("oauth2", 0, &kOAuth),
+    key<&AuthSettings::ldap, read_ldap>("ldap", 0, &kLdap),
     {"proxy", kText},
     {"no_proxy", kText | kList},
 };
@@ -222,6 +278,10 @@ constexpr YamlKey kAuthKeys[] = {
 constinit const YamlMapping kTls{"tls", kTlsKeys};
 constinit const YamlMapping kHttpAuth{"auth.http", kHttpAuthKeys};
 constinit const YamlMapping kAuth{"auth", kAuthKeys};
+
+std::string path_from_config(const std::optional<YamlValue>& value) {
+  return value ? std::filesystem::path(value->file()).parent_path() / value->path() : "";
+}
 
 TlsSettings read_tls(const YamlValue& value) {
   const YamlFields fields(value, kTls);
@@ -236,6 +296,8 @@ TlsSettings read_tls(const YamlValue& value) {
   if (result.client_certificates != TlsSettings::Clients::kNone && result.ca_file.empty())
     fields.require("client_certificates")
         .fail("cannot be checked; expected `ca` with the authorities that sign them");
+  if (!result.crl_files.empty() && result.client_certificates == TlsSettings::Clients::kNone)
+    fields.require("crl").fail("would refuse nobody; expected `client_certificates` too");
   if (const auto version = fields.find("max_version")) {
     result.only_1_2 = version->choice(kTlsVersions) == 0;
     if (result.only_1_2 && result.only_1_3) version->fail("is below min_version; expected 1.3");
@@ -259,6 +321,7 @@ AuthSettings read_auth(const YamlValue& value) {
   const std::string no_proxy = read_no_proxy(fields.find("no_proxy"));
   if (result.http) result.http->no_proxy = no_proxy;
   if (result.oauth2) result.oauth2->no_proxy = no_proxy;
+  if (result.ldap) result.methods.backends.push_back(AuthBackend::kLdap);
   if (const auto backends = fields.find("backends")) read_backend_list(*backends, &result);
   if (const auto mechanisms = fields.find("mechanisms")) {
     result.methods.mechanisms.clear();

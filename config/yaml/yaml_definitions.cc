@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "config/model/link_passwords.h"
 #include "config/model/uri_options.h"
 #include "config/rabbitmq/rabbitmq_definitions.h"
 #include "config/yaml/config_check.h"
@@ -243,6 +244,13 @@ void DefinitionsReader::read_link_parameters(const LinkSection& section) {
     ParameterDefinition parameter = read_link_parameter(item, section);
     require_unique(item, {parameter.vhost, parameter.name},
                    std::string(section.noun) + " '" + parameter.name + "'");
+    // The file was made from an export, so the last applied version has the password.
+    if (has_masked_password(protocol::FieldTable(parameter.value))) {
+      notices_->push_back(item.located("has the placeholder " + std::string(kMaskedPassword) +
+                                       ", and is left out; put the real password in"));
+      sources_.skipped.push_back(skipped_entry(section.key, item.node(), item.file()));
+      return;
+    }
     if (const std::string warning = uri_option_warning(parameter); !warning.empty())
       notices_->push_back(item.located(warning));
     if (item.node().foreign)

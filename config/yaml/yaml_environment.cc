@@ -13,6 +13,7 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "config/ldap/names.h"
 #include "config/yaml/config_check.h"
 #include "config/yaml/input_files.h"
 #include "config/yaml/yaml_loader.h"
@@ -128,9 +129,9 @@ class Expander {
     const char* value = std::getenv(variable.c_str());
     if (has_default && (value == nullptr || *value == '\0')) return std::string(otherwise);
     if (value == nullptr) {
-      const std::string error = at(place) + "environment variable '" + variable +
-                                "' is not set; expected a value in it, or ${" + variable +
-                                ":-DEFAULT}";
+      std::string error = at(place) + "environment variable '" + variable +
+                          "' is not set; expected a value in it, or ${" + variable + ":-DEFAULT}";
+      if (find_ldap_variable(variable)) error += "; in an LDAP pattern, write {" + variable + "}";
       if (auto placeholder = ConfigCheck::placeholder(variable, error)) return placeholder;
       throw ConfigError(error);
     }

@@ -75,7 +75,7 @@ inline constexpr YamlMapping kLink{"shovels", kLinkKeys};
 // These rows are beside their readers; see yaml_settings.h and definition_reader.h.
 extern const YamlMapping kVhost, kPermission, kTopicPermission, kPolicy, kExchange, kQueue,
     kBinding;
-extern const YamlMapping kLimits, kTls, kHttpAuth, kAuth, kAmqp10, kMqtt, kStomp, kWebSocket,
+extern const YamlMapping kLimits, kTls, kHttpAuth, kLdap, kAuth, kAmqp10, kMqtt, kStomp, kWebSocket,
     kReplication, kCluster, kTop;
 
 }  // namespace leveret::config::yaml_keys

@@ -8,6 +8,7 @@
 
 #include "config/model/exchange_types.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/rabbitmq/rabbitmq_conf_settings.h"
 #include "config/rabbitmq/rabbitmq_definitions.h"
 #include "config/yaml/config_check.h"
 #include "config/yaml/definition_warnings.h"
@@ -124,6 +125,31 @@ void settle_default_user(const RabbitmqConf& conf, const std::string& name, Conf
   if (conf.loads_definitions && !conf.has_default_password) all.users.front().password_hash.clear();
 }
 
+// Release 0.4.0 has started with any such settings, so a mistake in them is only recorded here.
+void read_pending_ldap(const RabbitmqConf& conf, const std::string& name, LdapOrigin* origin) {
+  *origin = conf.ldap;
+  if (!origin->is_pending || !origin->error.empty()) return;
+  try {
+    ConfigCheck::without_recording([&] {
+      origin->pending = yaml_keys::read_ldap(YamlValue(name, conf.pending_ldap, "auth.ldap"));
+    });
+  } catch (const ConfigError& error) {
+    origin->error = error.what();
+  }
+}
+
+void note_plain_ldap(const std::string& name, Configuration* result) {
+  const auto& ldap = result->ldap.pending ? result->ldap.pending : result->settings.auth.ldap;
+  if (!ldap || ldap->start_tls) return;
+  for (const LdapServer& server : ldap->servers) {
+    if (server.is_ldaps || server.host == "localhost" || server.host == "::1" ||
+        server.host.starts_with("127."))
+      continue;
+    return result->notices.push_back(name + ": passwords reach " + server.url() +
+                                     " without encryption; use LDAPS or StartTLS");
+  }
+}
+
 void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
                           Configuration* result) {
   result->variables_used = conf.variables;
@@ -133,6 +159,7 @@ void finish_rabbitmq_conf(const RabbitmqConf& conf, const std::string& name,
   result->settings.cluster_name = conf.cluster_name;
   result->settings.amqp10.anonymous_is_local = !conf.lists_anonymous;
   result->settings.metrics.second_path = split_words(conf.metrics_path, "/");
+  read_pending_ldap(conf, name, &result->ldap);
   settle_default_user(conf, name, result);
   for (HttpSettings* http : {&result->settings.management, &result->settings.metrics}) {
     for (Listener& listener : http->listeners) listener.beside_amqp = listener.address.empty();
@@ -240,6 +267,9 @@ Configuration read_configuration(const std::string& text, const std::string& nam
   note_users_without_password(top, &result.notices);
   if (!conf) note_blank_loopback_users(top, &result);
   note_unused_proxy(top, &result);
+  note_plain_ldap(name, &result);
+  // A reload reports a change of these settings like any other.
+  if (result.ldap.pending) conf_set(&root, "auth.ldap", std::move(conf->pending_ldap));
   for (const YamlEntry& it : root.entries)
     result.sections[it.key] = summarise_section(it.key, it.value);
   // A rabbitmq.conf may get its section `cluster` later.

@@ -30,6 +30,9 @@ struct FileIdentity {
 
 // What the broker stores about the configuration that it has applied.
 struct AppliedState {
+  // Whether an LDAP back end at the end of auth_backends may run. These numbers are stored.
+  enum class Ldap : std::uint8_t { kUnknown, kAllowed, kHeld };
+
   // Counts the different files that a cluster has applied. 0: release 0.3.0 or earlier has applied
   // it.
   std::int64_t version = 0;
@@ -50,7 +53,19 @@ struct AppliedState {
   std::vector<std::string> unmatched_entries;
   // Shovels and upstreams whose passwords are not stored, each with the digest of its value.
   std::vector<ParameterDefinition> absent_parameters;
-  std::string http_auth_digest, oauth_digest;  // if other machines have the data
+  // If other machines have the data. The last one is empty without LDAP.
+  std::string http_auth_digest, oauth_digest, ldap_digest;
+  Ldap ldap = Ldap::kUnknown;             // kUnknown: a release without LDAP has applied the file
+  std::vector<std::string> ldap_queries;  // the access queries that a rabbitmq.conf has ever set
+};
+
+// What a rabbitmq.conf says about LDAP beyond the settings; see config/ldap/activation.h.
+struct LdapOrigin {
+  // The back end is listed where release 0.4.0 ignored it, so it is not in the settings yet.
+  bool is_pending = false;
+  std::optional<LdapSettings> pending;
+  std::string error;  // why the pending back end cannot be used
+  std::vector<std::string> given_queries, default_queries;  // names of access queries
 };
 
 struct Configuration {
@@ -80,6 +95,7 @@ struct Configuration {
   // Of a rabbitmq.conf: the default listeners that open if their plugins are enabled.
   std::vector<Listener> plugin_listeners;
   VhostDefaults vhost_defaults;  // of a rabbitmq.conf
+  LdapOrigin ldap;
   // Whether the file has these keys, whatever they say: defaults for containers stand in if not.
   bool listeners_configured = false;
   bool loopback_users_configured = false;

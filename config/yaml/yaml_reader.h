@@ -97,7 +97,8 @@ struct YamlKey {
     kList = 128,       // of values in the other forms
     kNamedList = 256,  // a list whose items need a name, or a mapping by name
     kRequired = 512,
-    kPerNode = 1024,  // a top-level key whose value may differ between the nodes of a cluster
+    kPerNode = 1024,        // a top-level key whose value may differ between the nodes of a cluster
+    kMapOfMappings = 2048,  // any keys, each with `mapping` as its value
   };
 
   std::string_view name = {};

@@ -389,6 +389,12 @@ Settings read_settings(const YamlFields& top) {
   if (const auto http = top.find("metrics")) {
     ConfigCheck::attempt([&] { result.metrics = read_http(*http, kMetricsPort, has_tls); });
   }
+  for (std::optional<TlsSettings>* own : {&result.management.tls, &result.metrics.tls}) {
+    // A revoked certificate is revoked on every port.
+    if (*own && result.tls && (*own)->crl_files.empty() &&
+        (*own)->client_certificates != TlsSettings::Clients::kNone)
+      (*own)->crl_files = result.tls->crl_files;
+  }
   if (const auto section = top.find("cluster")) {
     if (result.replication)
       section->fail(

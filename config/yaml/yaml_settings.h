@@ -27,5 +27,10 @@ ClusterSettings read_cluster(const YamlValue& value);
 // yaml_access.cc
 TlsSettings read_tls(const YamlValue& value);
 AuthSettings read_auth(const YamlValue& value);
+// Resolves a path relative to the configuration file. Returns an empty text if the key is missing.
+std::string path_from_config(const std::optional<YamlValue>& value);
+
+// yaml_ldap.cc
+LdapSettings read_ldap(const YamlValue& value);
 
 }  // namespace leveret::config::yaml_keys

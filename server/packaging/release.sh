@@ -36,12 +36,13 @@ add_licences() {
 
 # Prints the paths of the libraries that the programs need. The C and C++ runtimes are part of every Debian system.
 needed_libraries() {
-  local found
-  # The broker loads libcurl with dlopen, so ldd does not list it by itself. It uses only OpenSSL's default
-  # provider, which is inside libcrypto and needs no module.
-  cp "$tree/bin/leveret" "$work/with-curl"
-  patchelf --add-needed libcurl.so.4 "$work/with-curl"
-  found=$(ldd "$work/with-curl" "$tree/bin/leveretctl")
+  local found ldap
+  ldap=$(patchelf --print-soname "$(c++ -print-file-name=libldap.so)")
+  # The broker loads libcurl and libldap with dlopen, so ldd does not list them by itself. It uses only OpenSSL's
+  # default provider, which is inside libcrypto and needs no module.
+  cp "$tree/bin/leveret" "$work/with-loaded"
+  patchelf --add-needed libcurl.so.4 --add-needed "$ldap" "$work/with-loaded"
+  found=$(ldd "$work/with-loaded" "$tree/bin/leveretctl")
   ! grep 'not found' <<<"$found" >&2 || fail "Install the missing libraries, and try again."
   awk '$2 == "=>" && $1 !~ /^lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+)\.so/ { print $3 }' <<<"$found" | sort -u
 }
@@ -70,7 +71,7 @@ fi
 [[ $# -le 1 && ${1:-} != -* ]] || fail "$(sed -n '2,4s/^# //p' "$0")"
 output=$(realpath -m "${1:-$root/build/dist}")
 cd "$root"
-install_missing dpkg-dev file patchelf
+install_missing dpkg-dev file patchelf libldap-dev
 need_program patchelf 0.14
 if [ -z "$build" ]; then
   build=$root/build/package

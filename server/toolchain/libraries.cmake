@@ -86,7 +86,7 @@ function(compile_all_libraries)
                            $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=100 --param=ggc-min-heapsize=2000000>)
     # Strict builds check format strings while compiling. Once is enough.
     target_compile_definitions(batch_${kind} PRIVATE $<$<NOT:$<BOOL:${LEVERET_STRICT}>>:FMT_CONSTEVAL=>)
-    target_include_directories(batch_${kind} SYSTEM PRIVATE ${CURL_INCLUDE_DIRS})
+    target_include_directories(batch_${kind} SYSTEM PRIVATE ${CURL_INCLUDE_DIRS} ${LDAP_INCLUDE_DIR})
     target_link_libraries(batch_${kind} PUBLIC leveret_fmt Boost::headers OpenSSL::SSL PkgConfig::PCRE2 SQLite::SQLite3
                                                Threads::Threads ZLIB::ZLIB yaml-cpp ${CMAKE_DL_LIBS})
     target_link_libraries(leveret_all INTERFACE batch_${kind} $<TARGET_OBJECTS:batch_${kind}>)

@@ -41,6 +41,7 @@ CHANGES = [
     ("PUT vhost-limits/{vhost}/{vhost_limit}", {"value": 100}),
     ("POST users/{user}/may", {"access": "write", "name": "out", "routing_key": "k"}),
     ("POST users/{user}/authenticate", {"password": "p"}),
+    ("POST users/{user}/explain-login", {"password": "p"}),
     ("POST users/generate-passwords", {"users": ["device"], "like": "guest", "replace": True}),
     ("POST users/bulk-delete", {"users": ["nobody", "device"]}),
     ("POST login", {"username": "guest", "password": "guest"}),

@@ -1,9 +1,6 @@
 #include "server/core/auth/auth_service.h"
 
-#include <algorithm>
-#include <array>
 #include <chrono>
-#include <cstddef>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <utility>
@@ -15,18 +12,37 @@
 namespace leveret::server {
 namespace {
 
-const char* permission_name(config::Access access) {
-  return std::array{"configure", "write", "read"}[static_cast<std::size_t>(access)];
-}
+class HttpAccessSource final : public AccessSource {
+ public:
+  HttpAccessSource(std::shared_ptr<const AuthService> service, Query who)
+      : service_(std::move(service)), who_(std::move(who)) {}
 
-bool is_allowed(const PermissionUnknown& unknown, const Requester& requester) {
-  try {
-    if (const std::optional<bool> allowed = unknown.ask(requester)) return *allowed;
-  } catch (const LoginBusy& busy) {
-    throw AuthUnavailable(busy.what());
+  std::optional<bool> ask(const AccessQuestion& question,
+                          const Requester& requester) const override {
+    const config::HttpAuthSettings& settings = service_->settings();
+    Query form = who_;
+    if (question.kind == AccessQuestion::Kind::kVhost) {
+      form.emplace("ip", question.name);
+      return service_->request(settings.vhost_url, form, requester).allowed;
+    }
+    form.insert({{"resource", question.resource},
+                 {"name", question.name},
+                 {"permission", question.permission()}});
+    if (question.kind == AccessQuestion::Kind::kResource)
+      return service_->request(settings.resource_url, form, requester).allowed;
+    form.emplace("routing_key", question.routing_key);
+    for (const auto& [name, value] : who_) {
+      if (name != "tags") form.emplace("variable_map." + name, value);
+    }
+    return service_->request(settings.topic_url, form, requester).allowed;
   }
-  throw AuthUnavailable(kAuthUnavailableText);
-}
+
+  bool decides_topics() const override { return !service_->settings().topic_url.empty(); }
+
+ private:
+  const std::shared_ptr<const AuthService> service_;
+  const Query who_;
+};
 
 // Null if nothing uses HTTPS, because loading the system's authorities takes time and memory.
 std::shared_ptr<const TlsContext> tls_for_service(const config::HttpAuthSettings& settings) {
@@ -82,60 +98,15 @@ AuthService::Answer AuthService::request(const std::string& address, const Query
   return {};
 }
 
-ServiceRights::ServiceRights(std::shared_ptr<const AuthService> service, const Identity& user,
-                             const std::string& vhost, const std::string& client_id)
-    : service_(std::move(service)),
-      who_{{"username", user.name},
-           {"vhost", vhost},
-           {"tags", fmt::to_string(fmt::join(user.tags, " "))}} {
-  if (!client_id.empty()) who_.emplace("client_id", client_id);
-}
-
-bool ServiceRights::answer(const std::string& address, Query question) const {
-  const std::string key = encode_query(question);
-  if (const auto known = answers_->find(key); known != answers_->end()) return known->second;
-  question.insert(who_.begin(), who_.end());
-  PermissionUnknown unknown;
-  unknown.ask = [service = service_, address, question](const Requester& requester) {
-    return service->request(address, question, requester).allowed;
-  };
-  unknown.learn = [answers = answers_, key](bool allowed) { answers->emplace(key, allowed); };
-  throw PermissionUnknown(std::move(unknown));
-}
-
-bool ServiceRights::allows_vhost(const std::string& client_host) const {
-  return answer(service_->settings().vhost_url, {{"ip", client_host}});
-}
-
-bool ServiceRights::allows_resource(config::Access access, std::string_view kind,
-                                    std::string_view name) const {
-  return has_vhost_access() && answer(service_->settings().resource_url,
-                                      {{"resource", std::string(kind)},
-                                       {"name", std::string(name.empty() ? "amq.default" : name)},
-                                       {"permission", permission_name(access)}});
-}
-
-bool ServiceRights::allows_topic(config::Access access, std::string_view exchange,
-                                 std::string_view routing_key) const {
-  if (!has_topic_permissions()) return true;
-  Query question{{"resource", "topic"},
-                 {"name", std::string(exchange)},
-                 {"permission", permission_name(access)},
-                 {"routing_key", std::string(routing_key)}};
-  for (const auto& [name, value] : who_) {
-    if (name != "tags") question.emplace("variable_map." + name, value);
-  }
-  return answer(service_->settings().topic_url, std::move(question));
-}
-
-bool ask_until_known(const std::function<bool()>& check, const Requester& requester) {
-  while (true) {
-    try {
-      return check();
-    } catch (const PermissionUnknown& unknown) {
-      unknown.learn(is_allowed(unknown, requester));
-    }
-  }
+std::shared_ptr<const config::Rights> service_rights(std::shared_ptr<const AuthService> service,
+                                                     const Identity& user, const std::string& vhost,
+                                                     const std::string& client_id) {
+  Query who{{"username", user.name},
+            {"vhost", vhost},
+            {"tags", fmt::to_string(fmt::join(user.tags, " "))}};
+  if (!client_id.empty()) who.emplace("client_id", client_id);
+  return std::make_shared<ServiceRights>(
+      std::make_shared<HttpAccessSource>(std::move(service), std::move(who)));
 }
 
 }  // namespace leveret::server

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "config/model/password.h"
+#include "server/core/auth/directory_login.h"
+#include "server/core/auth/ldap/directory.h"
 #include "server/core/auth/scopes.h"
 #include "server/core/auth/token_issuer.h"
 
@@ -31,15 +33,36 @@ Login as_own_user(const Users& users, const Claim& claim) {
   return {Identity{user->name, Identity::Source::kOwn, user->tags}};
 }
 
+// A token must not reach the directory, which may log it or count it as a wrong password.
+bool is_for_directory(const Users& users, const Claim& claim) {
+  constexpr std::size_t kTokenBytesMin = 100;
+  const std::string_view password = claim.password ? std::string_view(*claim.password) : "";
+  return users.directory &&
+         !(users.issuer && password.size() >= kTokenBytesMin && Token::resembles(password));
+}
+
+// `is_own_next`: the broker's own users come later in the list.
+Login as_directory_user(const Users& users, const Claim& claim, bool is_own_next) {
+  if (auto known = remembered_directory_login(users, claim)) return std::move(*known);
+  return log_in_at_directory(users, claim, is_own_next && as_own_user(users, claim).identity);
+}
+
 Login by_any_source(const Users& users, const Claim& claim) {
   Login login{.reason = "no configured back end accepts user '" + claim.user + "'"};
   std::string token_reason;
+  Login at_directory;
   bool service_refused = false;
   bool service_failed = false;
+  bool is_own_next = users.admits(Identity::Source::kOwn);
   for (const config::AuthBackend backend : users.methods.backends) {
     if (backend == config::AuthBackend::kInternal) {
       login = as_own_user(users, claim);
       if (login.identity) return login;
+      is_own_next = false;
+    }
+    if (backend == config::AuthBackend::kLdap && is_for_directory(users, claim)) {
+      at_directory = as_directory_user(users, claim, is_own_next);
+      if (at_directory.identity) return at_directory;
     }
     if (backend == config::AuthBackend::kOAuth2 && users.issuer &&
         Token::resembles(claim.password.value_or(""))) {
@@ -62,10 +85,14 @@ Login by_any_source(const Users& users, const Claim& claim) {
       service_failed = !service_refused;
     }
   }
+  if (!at_directory.reason.empty() && users.table->find_user(claim.user) == nullptr)
+    login.reason = "user '" + claim.user + "' is not an internal user";
   if (!token_reason.empty()) login.reason = token_reason;
   if (service_refused) login.reason += ", and the auth service does not allow it";
   if (service_failed) login.reason += ", and the auth service does not answer";
-  login.is_unanswered = service_failed;
+  if (!at_directory.reason.empty()) login.reason += ", and " + at_directory.reason;
+  login.is_unanswered = service_failed || at_directory.is_unanswered;
+  login.ldap_user = at_directory.ldap_user;
   if (users.admits(Identity::Source::kOwn) && users.has_slow_hashes && claim.password &&
       !has_slow_hash(users.table->find_user(claim.user))) {
     users.services->passwords.imitate(claim.user, *claim.password, claim.requester);
@@ -75,14 +102,30 @@ Login by_any_source(const Users& users, const Claim& claim) {
 
 }  // namespace
 
+LoginServices::LoginServices(const Clock& clock)
+    : ldap(std::make_shared<LdapServices>()), passwords(clock), attempts(clock) {}
+
 bool Users::admits(Identity::Source source) const {
   if (source == Identity::Source::kLocal) return true;
   const config::AuthBackend backend =
       source == Identity::Source::kOwn     ? config::AuthBackend::kInternal
       : source == Identity::Source::kToken ? config::AuthBackend::kOAuth2
+      : source == Identity::Source::kLdap  ? config::AuthBackend::kLdap
                                            : config::AuthBackend::kHttp;
   return std::find(methods.backends.begin(), methods.backends.end(), backend) !=
          methods.backends.end();
+}
+
+bool Users::has_backend(Identity::Source source) const {
+  using enum Identity::Source;
+  return (source != kToken || issuer) && (source != kService || service) &&
+         (source != kLdap || directory);
+}
+
+bool Users::has_own_permissions(const Identity& user) const {
+  return user.source == Identity::Source::kOwn ||
+         (user.source == Identity::Source::kLdap && directory &&
+          directory->settings().internal_permissions);
 }
 
 Login log_in(const Users& users, const Claim& claim, const Peer& peer) {
@@ -101,28 +144,52 @@ Login log_in(const Users& users, const Claim& claim, const Peer& peer) {
 }
 
 bool login_blocks(const Users& users, const Claim& claim) {
-  if (!users.has_slow_hashes && !users.issuer && !users.service) return false;
-  if (users.methods.backends.front() != config::AuthBackend::kInternal) return true;
-  const config::UserDefinition* user = users.table->find_user(claim.user);
-  if (claim.password && has_slow_hash(user))
-    return users.services->passwords.remembered(*user, *claim.password, claim.requester.host) !=
-           true;
-  return !as_own_user(users, claim).identity;
+  if (!users.has_slow_hashes && !users.issuer && !users.service && !users.directory) return false;
+  for (const config::AuthBackend backend : users.methods.backends) {
+    if (backend == config::AuthBackend::kInternal) {
+      const config::UserDefinition* user = users.table->find_user(claim.user);
+      if (claim.password && has_slow_hash(user)) {
+        const auto known =
+            users.services->passwords.remembered(*user, *claim.password, claim.requester.host);
+        if (known != false) return !known.has_value();
+      } else if (user != nullptr && as_own_user(users, claim).identity) {
+        return false;
+      }
+    } else if (backend == config::AuthBackend::kLdap && is_for_directory(users, claim)) {
+      const std::optional<Login> known = remembered_directory_login(users, claim);
+      if (!known || known->identity) return !known;
+    } else if ((backend == config::AuthBackend::kHttp && users.service) ||
+               (backend == config::AuthBackend::kOAuth2 && users.issuer &&
+                Token::resembles(claim.password.value_or("")))) {
+      return true;
+    }
+  }
+  // A refusal takes as long as a slow hash.
+  return true;
+}
+
+std::vector<std::string> tags_of(const Users& users, const Identity& user) {
+  if (user.source == Identity::Source::kLdap)
+    return users.directory ? directory_tags(users, user) : std::vector<std::string>();
+  if (user.source != Identity::Source::kOwn) return user.tags;
+  const config::UserDefinition* own = users.table->find_user(user.name);
+  return own == nullptr ? std::vector<std::string>() : own->tags;
 }
 
 std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identity& user,
                                                 const std::string& vhost,
                                                 const std::string& client_id) {
-  if (!users.admits(user.source)) return nullptr;
-  if (user.source == Identity::Source::kOwn) {
-    const std::shared_ptr<const config::Rights> of_user = users.table->find(user.name, vhost);
+  if (!users.admits(user.source) || !users.has_backend(user.source)) return nullptr;
+  const bool is_own = users.has_own_permissions(user);
+  if (is_own || user.source == Identity::Source::kLdap) {
+    const std::shared_ptr<const config::Rights> of_user =
+        is_own ? users.table->find(user.name, vhost)
+               : directory_rights(users, user, vhost, client_id);
     const auto of_client = of_user && !client_id.empty() ? of_user->for_client(client_id) : nullptr;
     return of_client ? of_client : of_user;
   }
-  if (user.source == Identity::Source::kService) {
-    return users.service ? std::make_shared<ServiceRights>(users.service, user, vhost, client_id)
-                         : nullptr;
-  }
+  if (user.source == Identity::Source::kService)
+    return service_rights(users.service, user, vhost, client_id);
   const auto rights = std::make_shared<ScopeRights>(user.scopes, vhost, client_id);
   return rights->empty() ? nullptr : rights;
 }

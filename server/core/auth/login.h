@@ -13,12 +13,15 @@
 
 namespace leveret::server {
 
+class LdapDirectory;
+struct LdapServices;
 class TokenIssuer;
 
 // The caches, counters and worker pools that all logins share for the life of the process.
 struct LoginServices {
-  explicit LoginServices(const Clock& clock) : passwords(clock), attempts(clock) {}
+  explicit LoginServices(const Clock& clock);
 
+  const std::shared_ptr<LdapServices> ldap;  // outlasts the workers that wait for it
   PasswordChecks passwords;
   LoginAttempts attempts;
   // Separate pools, so that an outside service that hangs delays only those who depend on it.
@@ -38,9 +41,14 @@ struct Users {
   std::shared_ptr<const AuthService> service = {};  // null: none
   config::LoginMethods methods = {};
   bool logs_in_by_subject = false;  // the complete subject of a certificate is the user name
+  std::shared_ptr<LdapDirectory> directory = {};  // null: none
 
   // Whether the auth backend of `source` is enabled.
   bool admits(Identity::Source source) const;
+  // Whether the backend of `source` has its section in the configuration.
+  bool has_backend(Identity::Source source) const;
+  // Whether the user's permissions are those in `table`.
+  bool has_own_permissions(const Identity& user) const;
 };
 
 // The credentials that a client presents.
@@ -48,13 +56,17 @@ struct Claim {
   std::string user;
   std::optional<std::string> password;  // or a token; empty for a login by certificate
   Requester requester = {};
-  Query details = {};  // further parameters for the auth service
+  Query details = {};         // further parameters for the auth service
+  bool is_diagnosis = false;  // the directory is asked, whatever the cache says
 };
 
 struct Login {
   std::optional<Identity> identity = {};  // empty: refused
   std::string reason = {};  // of a refusal; only for the log, because it reveals which users exist
-  bool is_unanswered = false;  // refused, but the auth service might have accepted it
+  bool is_unanswered =
+      false;  // refused, but the auth service or the directory might have accepted it
+  std::shared_ptr<LdapUser> ldap_user =
+      {};  // whom the directory has accepted, also after a refusal
 };
 
 // Tries the backends in their configured order. An unknown user takes as long as a wrong password.
@@ -64,8 +76,10 @@ Login log_in(const Users& users, const Claim& claim, const Peer& peer);
 // Whether log_in() may block for this claim. If not, an event loop may call it.
 bool login_blocks(const Users& users, const Claim& claim);
 
-// Returns the user's permissions in a vhost, or null if there are none. For a user of the auth
-// service, the checks of the result throw PermissionUnknown. `client_id` is that of MQTT.
+// The user's tags as of now. They may have changed since the login.
+std::vector<std::string> tags_of(const Users& users, const Identity& user);
+// Returns the user's permissions in a vhost, or null if there are none. If may_ask() is true of the
+// result, its checks throw PermissionUnknown. `client_id` is that of MQTT.
 std::shared_ptr<const config::Rights> rights_of(const Users& users, const Identity& user,
                                                 const std::string& vhost,
                                                 const std::string& client_id = "");

@@ -31,12 +31,16 @@ LoginResult try_log_in(const Users& users, const Claim& claim, const Peer& peer)
 // Whether only the auth service can accept the claim.
 bool is_for_service(const Users& users, const Claim& claim);
 
-// Returns a number that changes when a reload changes the OAuth 2 backend or the HTTP backend. It
-// is 0 if that backend is not configured, or if `source` is neither of the two.
+// Returns a number that changes when a reload changes the backend of `source`. It is 0 if that
+// backend is not configured, and for the broker's own users.
 std::uint64_t backend_generation(const Users& users, Identity::Source source);
 
 // Returns the reason to disconnect a user who has logged in, or an empty text if there is none.
 std::string why_login_ended(const Users& users, const Identity& user, bool from_loopback);
+
+// For the log of a refusal: what the user's back end has said, and where to look. It is empty, or
+// begins with a semicolon. `wanted` is the scope that was missing, without its prefix.
+std::string describe_grants(const Users& users, const Identity& user, const std::string& wanted);
 
 // A queue that a client consumes from.
 struct ConsumedQueue {

@@ -1,40 +1,22 @@
 #include "server/core/auth/published_keys.h"
 
 #include <stdexcept>
-#include <string_view>
 #include <utility>
 
 #include "protocol/base/url.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
-namespace {
-
-std::string discovery_url_of(std::string_view issuer) {
-  if (issuer.ends_with('/')) issuer.remove_suffix(1);
-  return std::string(issuer) + "/.well-known/openid-configuration";
-}
-
-Url https_url(const std::string& text) {
-  std::optional<Url> url = parse_url(text);
-  if (!url || url->scheme != "https" || url->host.empty())
-    throw std::runtime_error("the address of the keys is not an https address");
-  return std::move(*url);
-}
-
-std::string fetch_document(const Url& url, const OutboundClient& client) {
-  OutboundResponse answer =
-      client.fetch({.url = url, .timeout = std::chrono::seconds(3), .body_max = 1U << 20});
-  if (answer.status != 200) throw std::runtime_error("status " + std::to_string(answer.status));
-  return std::move(answer.body);
-}
-
-}  // namespace
 
 PublishedKeys::PublishedKeys(const config::OAuthSettings& settings, const Clock& clock)
     : jwks_url_(settings.jwks_url),
-      discovery_url_(jwks_url_.empty() ? discovery_url_of(settings.issuer) : ""),
+      document_(jwks_url_.empty() ? settings.discovery_url : "", clock),
       clock_(clock) {}
+
+std::string PublishedKeys::discovered_issuer() {
+  const ProviderDocument::Fields document = document_.last();
+  return document ? std::string(document->get("issuer").string().value_or("")) : "";
+}
 
 PublishedKeys::Keys PublishedKeys::current() {
   const Lock lock(mutex_);
@@ -89,26 +71,26 @@ void PublishedKeys::refresh(bool key_is_known, const std::shared_ptr<const Outbo
     fetched_.wait_for(lock.native(), milliseconds(50));
 }
 
-PublishedKeys::Keys PublishedKeys::download(const OutboundClient& client) const {
+PublishedKeys::Keys PublishedKeys::download(const OutboundClient& client) {
   std::string asked = "the issuer";
   try {
-    Url url = https_url(jwks_url_.empty() ? discovery_url_ : jwks_url_);
-    asked = url.shown();
-    if (jwks_url_.empty()) {
-      url = https_url(JsonFields::parse(fetch_document(url, client)).text("jwks_uri"));
-      asked = url.shown();
-    }
-    std::vector<SigningKey> keys = read_keys_or_empty_set(fetch_document(url, client));
+    const std::string address =
+        jwks_url_.empty() ? document_.fetch(client)->text("jwks_uri") : jwks_url_;
+    const std::string text = fetch_from_provider(address, client);
+    asked = parse_url(address).value().shown();
+    std::vector<SigningKey> keys = read_keys_or_empty_set(text);
     // Ignore symmetric keys: anyone who can fetch the key set could sign with them.
     std::erase_if(keys, [](const SigningKey& key) { return !key.key; });
     if (keys.empty()) {
       log_of(LogArea::kAuth).warn("{} lists no usable signing key, so tokens are refused", asked);
     }
     return std::make_shared<const std::vector<SigningKey>>(std::move(keys));
+  } catch (const std::runtime_error& error) {
+    log_of(LogArea::kAuth).error("no keys from {}", error.what());
   } catch (const std::exception& error) {
     log_of(LogArea::kAuth).error("no keys from {}: {}", asked, error.what());
-    return nullptr;
   }
+  return nullptr;
 }
 
 }  // namespace leveret::server

@@ -10,6 +10,7 @@
 #include "config/access_settings.h"
 #include "protocol/base/clock.h"
 #include "protocol/base/mutex.h"
+#include "server/core/auth/provider_document.h"
 #include "server/core/auth/token.h"
 #include "server/core/auth/waiting.h"
 #include "server/runtime/http/outbound_client.h"
@@ -26,8 +27,11 @@ class PublishedKeys : public std::enable_shared_from_this<PublishedKeys> {
   PublishedKeys(const config::OAuthSettings& settings, const Clock& clock);
 
   bool has_source_of(const PublishedKeys& other) const {
-    return jwks_url_ == other.jwks_url_ && discovery_url_ == other.discovery_url_;
+    return jwks_url_ == other.jwks_url_ && document_.address() == other.document_.address();
   }
+  // What the OpenID configuration calls the issuer, which is what its tokens have. Empty if the
+  // keys were not found through it.
+  std::string discovered_issuer();
   // Fetches run on `fetchers`. A token of a known key waits half a second at most, and only for the
   // periodic refresh. Other tokens wait for the fetch. Throws LoginBusy if too many do.
   bool has_signed(const Token& token, const std::shared_ptr<const OutboundClient>& client,
@@ -41,10 +45,10 @@ class PublishedKeys : public std::enable_shared_from_this<PublishedKeys> {
   void refresh(bool key_is_known, const std::shared_ptr<const OutboundClient>& client,
                Workers& fetchers);
   // Returns null after a failure, and logs the reason.
-  Keys download(const OutboundClient& client) const;
+  Keys download(const OutboundClient& client);
 
   const std::string jwks_url_;
-  const std::string discovery_url_;  // empty if jwks_url_ is set
+  ProviderDocument document_;  // not used if jwks_url_ is set
   const Clock& clock_;
   WaitLimit waiters_{64, 64, "too many logins are waiting for the keys of the OAuth 2 server",
                      true};

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "protocol/base/base64.h"
+#include "protocol/utf8.h"
 #include "server/core/auth/scopes.h"
 
 namespace leveret::server {
@@ -58,13 +60,29 @@ std::string claimed_user(const JsonFields& claims, const config::OAuthSettings& 
   return "unknown";
 }
 
-std::vector<std::string> scopes_of(const JsonFields& claims,
-                                   const config::OAuthSettings& settings) {
+// A claim may be as large as the token.
+std::string shortened_claim(const std::string& text) {
+  constexpr std::size_t kShownMax = 500;
+  return text.size() <= kShownMax ? text
+                                  : text.substr(0, protocol::utf8_cut(text, kShownMax)) + "...";
+}
+
+std::string shortened_claim(const std::vector<std::string>& words) {
+  return shortened_claim(fmt::to_string(fmt::join(words, " ")));
+}
+
+std::vector<std::string> claimed_scopes(const JsonFields& claims,
+                                        const config::OAuthSettings& settings) {
   std::vector<std::string> given;
   for (const std::string& path : split_words(
            "scope authorization.permissions.scopes " + settings.additional_scopes_key, " ")) {
     add_scopes(claims.all(), path, settings.resource_server_id, &given);
   }
+  return given;
+}
+
+std::vector<std::string> scopes_of(const JsonFields& claims, const std::vector<std::string>& given,
+                                   const config::OAuthSettings& settings) {
   std::vector<std::string> scopes;
   for (const std::string& word : given) {
     const auto alias = settings.scope_aliases.find(word);
@@ -108,27 +126,48 @@ bool Token::is_signed_by(const std::vector<SigningKey>& keys) const {
   });
 }
 
-Identity Token::identity(const config::OAuthSettings& settings, std::int64_t now_s) const {
+std::string Token::describe_key() const {
+  return shortened_claim(fmt::format("alg '{}' and kid '{}'",
+                                     header_.get("alg").string().value_or(""),
+                                     header_.get("kid").string().value_or("")));
+}
+
+Identity Token::identity(const config::OAuthSettings& settings, std::int64_t now_s,
+                         std::string_view issuer_alias) const {
   constexpr std::int64_t kClockSkewS = 60;
-  Identity holder{"", Identity::Source::kToken};
-  if (!settings.algorithms.empty() && !has_word(settings.algorithms, header_.text_or("alg")))
-    throw std::invalid_argument("its signature algorithm is not in auth.oauth2.algorithms");
+  Identity holder{claimed_user(claims_, settings), Identity::Source::kToken};
+  const auto refuse = [&holder](const std::string& reason) {
+    throw std::invalid_argument(fmt::format("{} (user '{}')", reason, holder.name));
+  };
+  if (!settings.algorithms.empty() && !has_word(settings.algorithms, header_.text_or("alg"))) {
+    refuse(fmt::format(
+        "its signature algorithm is not in auth.oauth2.algorithms; found {}, wanted {}",
+        shortened_claim(header_.text_or("alg")), fmt::join(settings.algorithms, " or ")));
+  }
   if (claims_.has("exp")) {
     holder.expires_at_s = claimed_time(claims_, "exp");
-    if (holder.expires_at_s <= now_s) throw std::invalid_argument("it has expired");
+    if (holder.expires_at_s <= now_s)
+      refuse(fmt::format("it has expired, {} seconds ago", now_s - holder.expires_at_s));
   } else if (settings.require_exp) {
-    throw std::invalid_argument("it has no claim exp, which auth.oauth2.require_exp demands");
+    refuse("it has no claim exp, which auth.oauth2.require_exp demands");
   }
   if (claims_.has("nbf") && claimed_time(claims_, "nbf") > now_s + kClockSkewS)
-    throw std::invalid_argument("it is not valid yet");
-  if (settings.verify_aud &&
-      !has_word(claimed_words(claims_.all(), "aud"), settings.resource_server_id)) {
-    throw std::invalid_argument("its audience is not " + settings.resource_server_id);
+    refuse(fmt::format("it is not valid yet, but in {} seconds",
+                       claimed_time(claims_, "nbf") - now_s));
+  const std::vector<std::string> audience = claimed_words(claims_.all(), "aud");
+  if (settings.verify_aud && !has_word(audience, settings.resource_server_id)) {
+    refuse(fmt::format("its audience is not {}, but [{}]", settings.resource_server_id,
+                       shortened_claim(audience)));
   }
-  if (!settings.issuer.empty() && claims_.text_or("iss") != settings.issuer)
-    throw std::invalid_argument("its issuer is not " + settings.issuer);
-  holder.name = claimed_user(claims_, settings);
-  holder.scopes = scopes_of(claims_, settings);
+  if (!settings.issuer.empty()) {
+    const std::string issuer = claims_.text_or("iss");
+    if (issuer != settings.issuer && (issuer_alias.empty() || issuer != issuer_alias))
+      refuse(
+          fmt::format("its issuer is not {}, but '{}'", settings.issuer, shortened_claim(issuer)));
+  }
+  const std::vector<std::string> given = claimed_scopes(claims_, settings);
+  holder.found_scopes = shortened_claim(given);
+  holder.scopes = scopes_of(claims_, given, settings);
   for (const std::string& scope : holder.scopes) {
     if (scope.starts_with("tag:")) holder.tags.push_back(scope.substr(4));
   }

@@ -27,8 +27,13 @@ class Token {
   explicit Token(std::string_view text);
 
   bool is_signed_by(const std::vector<SigningKey>& keys) const;
-  // Checks time, audience and issuer. REQUIRES: is_signed_by() a trusted key.
-  Identity identity(const config::OAuthSettings& settings, std::int64_t now_s) const;
+  // The algorithm and the key that the header names, for the log.
+  std::string describe_key() const;
+  std::string_view issuer() const { return claims_.get("iss").string().value_or(""); }
+  // Checks time, audience and issuer. `issuer_alias` is accepted too, unless it is empty.
+  // REQUIRES: is_signed_by() a trusted key.
+  Identity identity(const config::OAuthSettings& settings, std::int64_t now_s,
+                    std::string_view issuer_alias = "") const;
 
  private:
   JsonFields header_;

@@ -1,12 +1,10 @@
 #include "server/core/auth/token_issuer.h"
 
-#include <chrono>
 #include <string>
 #include <utility>
 
 #include "config/model/password.h"
 #include "config/yaml/yaml_text.h"
-#include "protocol/base/base64.h"
 #include "protocol/base/crypto.h"
 #include "server/runtime/net/tls_context.h"
 #include "server/runtime/process/log_area.h"
@@ -30,6 +28,7 @@ TokenIssuer::TokenIssuer(config::OAuthSettings settings, const Clock& clock)
         std::make_shared<TlsContext>(TlsClientSettings{settings_.ca_file}), settings_.proxy_url,
         settings_.no_proxy);
   }
+  if (settings_.sign_on) sign_on_ = std::make_unique<SignOn>(*settings_.sign_on, http_, clock);
 }
 
 void TokenIssuer::continue_from(const TokenIssuer& before) {
@@ -41,13 +40,21 @@ void TokenIssuer::continue_from(const TokenIssuer& before) {
   if (settings_ == old && files_digest_ == before.files_digest_) generation_ = before.generation_;
 }
 
+std::string TokenIssuer::discovered_issuer(const Token& token) const {
+  if (token.issuer() == settings_.issuer) return "";
+  const std::string name = published_ ? published_->discovered_issuer() : "";
+  const bool has_document = sign_on_ && !settings_.discovery_url.empty() &&
+                            settings_.sign_on->discovery_url == settings_.discovery_url;
+  return name.empty() && has_document ? sign_on_->discovered_issuer() : name;
+}
+
 Identity TokenIssuer::verify_token(std::string_view text, Workers& fetchers) const {
   const Token token(text);
   if (!token.is_signed_by(from_files_) &&
       !(published_ && published_->has_signed(token, http_, fetchers))) {
-    throw std::invalid_argument("no known key has signed it");
+    throw std::invalid_argument("no known key has signed it; it has " + token.describe_key());
   }
-  Identity holder = token.identity(settings_, clock_.wall_ms() / 1000);
+  Identity holder = token.identity(settings_, clock_.wall_ms() / 1000, discovered_issuer(token));
   if (holder.expires_at_s == 0 && !has_warned_about_exp_.exchange(true)) {
     log_of(LogArea::kAuth)
         .warn(
@@ -56,38 +63,6 @@ Identity TokenIssuer::verify_token(std::string_view text, Workers& fetchers) con
             holder.name);
   }
   return holder;
-}
-
-std::string TokenIssuer::sign_on_address(std::string_view verifier) const {
-  const config::SignOnSettings& client = *settings_.sign_on;
-  return client.authorization_url +
-         (client.authorization_url.find('?') == std::string::npos ? "?" : "&") +
-         encode_query({{"response_type", "code"},
-                       {"client_id", client.client_id},
-                       {"scope", client.scopes},
-                       {"code_challenge_method", "S256"},
-                       {"code_challenge", encode_base64url(sha256(verifier))}});
-}
-
-std::string TokenIssuer::token_for(const Query& form) const {
-  const config::SignOnSettings& client = *settings_.sign_on;
-  Query grant{{"grant_type", "authorization_code"}, {"client_id", client.client_id}};
-  if (!client.client_secret.empty()) grant.emplace("client_secret", client.client_secret);
-  for (const char* key : {"code", "code_verifier", "redirect_uri"})
-    grant.emplace(key, value_or(form, key));
-  const OutboundRequest request{.url = parse_url(client.token_url).value(),
-                                .form = std::move(grant),
-                                .timeout = std::chrono::seconds(5),
-                                .body_max = 1U << 20};
-  try {
-    const WaitLimit::Place place(sign_ons_);
-    const JsonFields answer = JsonFields::parse(http_->fetch(request).body);
-    if (answer.has("error")) throw std::runtime_error(answer.name("error"));
-    return answer.text("access_token");
-  } catch (const std::exception& error) {
-    log_of(LogArea::kAuth).warn("no token from {}: {}", request.url.shown(), error.what());
-    return "";
-  }
 }
 
 }  // namespace leveret::server

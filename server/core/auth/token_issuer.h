@@ -12,6 +12,7 @@
 #include "protocol/base/url.h"
 #include "server/core/auth/generation.h"
 #include "server/core/auth/published_keys.h"
+#include "server/core/auth/sign_on.h"
 #include "server/core/auth/token.h"
 #include "server/runtime/http/outbound_client.h"
 
@@ -34,16 +35,14 @@ class TokenIssuer {
   // the token, and LoginBusy. Keys are downloaded on `fetchers`; see PublishedKeys.
   Identity verify_token(std::string_view text, Workers& fetchers) const;
 
-  // Single sign-on for the management UI, by the authorization code flow with PKCE. The browser
-  // keeps the verifier and the state, and adds its redirect_uri to the address.
-  bool offers_sign_on() const { return settings_.sign_on.has_value(); }
-  // Both REQUIRE: offers_sign_on().
-  std::string sign_on_address(std::string_view verifier) const;
-  // Exchanges an authorization code for a token. `form` has code, code_verifier and redirect_uri.
-  // Returns an empty text after a failure, and logs the reason.
-  std::string token_for(const Query& form) const;
+  const config::OAuthSettings& settings() const { return settings_; }
+  // Null: single sign-on is not configured.
+  SignOn* sign_on() const { return sign_on_.get(); }
 
  private:
+  // The name that the issuer has in its OpenID configuration, if the token needs it. May block.
+  std::string discovered_issuer(const Token& token) const;
+
   const config::OAuthSettings settings_;
   const Clock& clock_;
   std::vector<SigningKey> from_files_;
@@ -52,7 +51,7 @@ class TokenIssuer {
   std::shared_ptr<const OutboundClient> http_;  // null: the settings name no server
   std::shared_ptr<PublishedKeys> published_;    // null: there are only files
   mutable std::atomic<bool> has_warned_about_exp_{false};
-  mutable WaitLimit sign_ons_{16, 16, "too many sign-ons are waiting for an answer", false};
+  std::unique_ptr<SignOn> sign_on_;
 };
 
 }  // namespace leveret::server

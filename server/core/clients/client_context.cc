@@ -1,6 +1,7 @@
 #include "server/core/clients/client_context.h"
 
 #include "config/model/refusals.h"
+#include "server/core/auth/login_policy.h"
 #include "server/core/clients/names.h"
 #include "server/core/clients/publish/direct_reply.h"
 #include "server/core/clients/publish/loop_gathers.h"
@@ -13,6 +14,7 @@
 #include "server/core/control/routes/exchanges.h"
 #include "server/core/control/routes/rule_format.h"
 #include "server/core/queues/discards/discarded_format.h"
+#include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
 
@@ -71,6 +73,10 @@ void ClientContext::open_vhost(const std::string& vhost, std::string client_name
   // When this runs again after PermissionUnknown, the rights hold the auth service's answer.
   if (!rights_) connection_.access_monitor().load_rights(vhost);
   if (!may_enter(rights_.get(), connection_.peer())) {
+    const std::string grants =
+        describe_grants(loop.part<Users>(), identity_, "read:" + percent_encode(vhost) + "/*");
+    if (!grants.empty())
+      log_of(LogArea::kAuth).warn("user '{}' may not open vhost '{}'{}", user(), vhost, grants);
     return then(make_error(ReplyCode::kNotAllowed,
                            "access to vhost '" + vhost + "' refused for user '" + user() + "'"));
   }

@@ -61,8 +61,11 @@ class ClientContext {
 
   const Identity& identity() const { return identity_; }
   const std::string& user() const { return identity_.name; }
+  // For a user_id that is not user().
+  bool may_use_user_id(std::string_view name) const {
+    return may_impersonate_ || (!name.empty() && name == identity_.given_name);
+  }
   bool is_own_user() const { return identity_.source == Identity::Source::kOwn; }
-  bool may_impersonate() const { return may_impersonate_; }
   // Whether it may read, purge or delete the queue leveret.discarded, given the permissions.
   bool may_use_discarded() const;
   // What the client calls its connection. It may be empty.

@@ -27,7 +27,8 @@ bool has_same_backends(const Users& a, const Users& b) {
   using Source = Identity::Source;
   return a.loopback_only == b.loopback_only && a.methods.backends == b.methods.backends &&
          backend_generation(a, Source::kToken) == backend_generation(b, Source::kToken) &&
-         backend_generation(a, Source::kService) == backend_generation(b, Source::kService);
+         backend_generation(a, Source::kService) == backend_generation(b, Source::kService) &&
+         a.directory == b.directory;
 }
 
 bool has_same_user(const config::AccessTable& a, const config::AccessTable& b,

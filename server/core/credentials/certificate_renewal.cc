@@ -20,6 +20,7 @@ CertificateRenewal::CertificateRenewal(Loop& loop, Credentials& credentials,
                                        std::function<void()> on_renewed, bool logs)
     : loop_(loop),
       contexts_{&credentials.amqp, &credentials.management, &credentials.metrics},
+      errors_(credentials.renewal_errors),
       on_renewed_(std::move(on_renewed)),
       logs_(logs) {}
 
@@ -34,17 +35,21 @@ void CertificateRenewal::check_later() {
     for (std::size_t i = 0; i < contexts_.size(); ++i) {
       const auto is_same = [&](const auto* other) { return *other == *contexts_[i]; };
       if (*contexts_[i] && std::none_of(contexts_.begin(), contexts_.begin() + i, is_same))
-        check(**contexts_[i], &watches_[i]);
+        check(**contexts_[i], &watches_[i], &errors_.at(i));
     }
     check_later();
   });
 }
 
-void CertificateRenewal::check(const TlsContext& context, Watch* watch) {
+void CertificateRenewal::set_error(std::string* error, const std::string& text) {
+  if (std::exchange(*error, text) != text && on_renewed_) on_renewed_();
+}
+
+void CertificateRenewal::check(const TlsContext& context, Watch* watch, std::string* error) {
   const std::string stamp = fingerprint_of_files(context.settings());
   if (stamp.empty() || stamp == context.stamp()) {
     *watch = {};
-    return;
+    return set_error(error, "");
   }
   // A file that is still being written may hold only part of a chain, so wait until it is stable.
   if (stamp != watch->stamp) {
@@ -56,11 +61,11 @@ void CertificateRenewal::check(const TlsContext& context, Watch* watch) {
   std::shared_ptr<const TlsContext> fresh;
   try {
     fresh = std::make_shared<const TlsContext>(context.settings());
-  } catch (const std::runtime_error& error) {
+  } catch (const std::runtime_error& failure) {
     if (logs_ && watch->checks == 1)
       spdlog::warn("the TLS files of {} have changed, but the previous ones stay in use: {}", file,
-                   error.what());
-    return;
+                   failure.what());
+    return set_error(error, failure.what());
   }
   if (fresh->stamp() != stamp) return;
   // Listeners may share the context, and it must outlive the comparisons.
@@ -68,6 +73,7 @@ void CertificateRenewal::check(const TlsContext& context, Watch* watch) {
   for (auto* slot : contexts_) {
     if (slot->get() == &context) previous = std::exchange(*slot, fresh);
   }
+  error->clear();
   if (on_renewed_) on_renewed_();
   if (logs_)
     spdlog::info("the TLS files of {} have changed and are used for new connections", file);

@@ -17,7 +17,8 @@ class Loop;
 // Used on the loop that owns the credentials, and destroyed after that loop has ended.
 class CertificateRenewal {
  public:
-  // `on_renewed` may be empty. `logs`: false where another instance reports on the same files.
+  // `on_renewed` may be empty, and is also called when Credentials::renewal_errors change.
+  // `logs`: false where another instance reports on the same files.
   CertificateRenewal(Loop& loop, Credentials& credentials, std::function<void()> on_renewed,
                      bool logs);
 
@@ -32,10 +33,13 @@ class CertificateRenewal {
   };
 
   void check_later();
-  void check(const TlsContext& context, Watch* watch);
+  // Sets *error while the files cannot be used, and clears it otherwise.
+  void check(const TlsContext& context, Watch* watch, std::string* error);
+  void set_error(std::string* error, const std::string& text);
 
   Loop& loop_;
   const std::array<std::shared_ptr<const TlsContext>*, 3> contexts_;
+  std::array<std::string, 3>& errors_;
   const std::function<void()> on_renewed_;
   const bool logs_;
   std::array<Watch, 3> watches_;

@@ -1,5 +1,6 @@
 #include "server/core/credentials/credentials.h"
 
+#include "server/core/auth/ldap/directory.h"
 #include "server/core/auth/token_issuer.h"
 
 namespace leveret::server {
@@ -10,6 +11,12 @@ Credentials::Credentials(const config::Settings& settings, const Clock& clock) {
   if (settings.metrics.tls) metrics = std::make_shared<TlsContext>(*settings.metrics.tls);
   if (settings.auth.oauth2) issuer = std::make_shared<TokenIssuer>(*settings.auth.oauth2, clock);
   if (settings.auth.http) service = std::make_shared<AuthService>(*settings.auth.http);
+  add_directory(settings.auth, clock);
+}
+
+void Credentials::add_directory(const config::AuthSettings& settings, const Clock& clock) {
+  if (settings.ldap && !directory)
+    directory = std::make_shared<LdapDirectory>(*settings.ldap, clock);
 }
 
 void Credentials::replace_with(Credentials fresh) {
@@ -21,10 +28,22 @@ void Credentials::replace_with(Credentials fresh) {
   *this = std::move(fresh);
 }
 
-std::map<std::string, std::int64_t> Credentials::expiries() const {
-  std::map<std::string, std::int64_t> all;
+CertificateReport Credentials::certificate_report() const {
+  CertificateReport all;
   for (const auto& context : {amqp, management, metrics}) {
-    if (context) all.insert(context->expiries().begin(), context->expiries().end());
+    if (context) all.add(context->report());
+  }
+  // A port with authorities of its own inherits lists that are meant for the other ports.
+  if (amqp && !amqp->settings().crl_files.empty()) {
+    all.unused_lists = amqp->report().unused_lists;
+    for (const auto& own : {management, metrics}) {
+      if (own->settings().crl_files != amqp->settings().crl_files)
+        all.unused_lists.insert(own->report().unused_lists.begin(),
+                                own->report().unused_lists.end());
+    }
+  }
+  for (const std::string& error : renewal_errors) {
+    if (!error.empty()) all.renewal_errors.insert(error);
   }
   return all;
 }

@@ -40,9 +40,12 @@ void WillPublisher::publish_if_permitted() {
 
 void WillPublisher::publish_now() {
   if (has_published_) return;
-  if (owner_.identity.source == Identity::Source::kService)
-    client().set_identity(Identity::local(owner_.identity.name));
   access_monitor().load_rights(owner_.vhost);
+  // There is no time to ask. The permission was checked when the client connected.
+  if (may_ask(client().rights())) {
+    client().set_identity(Identity::local(owner_.identity.name));
+    access_monitor().load_rights(owner_.vhost);
+  }
   publish();
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "protocol/field_table.h"
+#include "server/core/auth/directory_login.h"
 #include "server/core/retained/retained_messages.h"
 #include "server/core/retained/retained_store.h"
 #include "server/core/retained/will_vhost.h"
@@ -17,7 +18,8 @@ namespace {
 // These numbers are stored.
 static_assert(static_cast<int>(Identity::Source::kOwn) == 0 &&
               static_cast<int>(Identity::Source::kToken) == 1 &&
-              static_cast<int>(Identity::Source::kService) == 2);
+              static_cast<int>(Identity::Source::kService) == 2 &&
+              static_cast<int>(Identity::Source::kLdap) == 4);
 
 std::string will_key(const std::string& vhost, const std::string& client_id) {
   return std::to_string(vhost.size()) + ":" + vhost + client_id;
@@ -49,7 +51,7 @@ std::string encode_stored_will(const StoredWill& stored) {
       .string("user", owner.identity.name)
       .int32("source", static_cast<std::int32_t>(owner.identity.source))
       .array("tags", encode_words(owner.identity.tags))
-      .array("scopes", encode_words(owner.identity.scopes))
+      .array("scopes", encode_words(scopes_to_store(owner.identity)))
       .string("topic", will.topic)
       .string("payload", will.payload)
       .string("properties", will.properties)
@@ -64,7 +66,9 @@ std::optional<StoredWill> decode_stored_will(std::string_view body) {
   if (protocol::validate_table(body) != protocol::TableError::kNone) return std::nullopt;
   const protocol::FieldTable table(body);
   const std::int64_t source = table.integer_or("source", -1);
-  if (source < 0 || source > static_cast<int>(Identity::Source::kService)) return std::nullopt;
+  if (source < 0 || source > static_cast<int>(Identity::Source::kLdap) ||
+      source == static_cast<int>(Identity::Source::kLocal))
+    return std::nullopt;
   StoredWill stored;
   auto& [owner, will, due_at_ms] = stored;
   owner.vhost = table.string_or("vhost");

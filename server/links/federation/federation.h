@@ -25,6 +25,8 @@ struct FederationLinkStatus {
   std::uint64_t forwarded = 0;      // messages that this broker has confirmed
   std::uint64_t pending = 0;        // received, and not yet confirmed
   double rate = 0;                  // forwarded per second, over the last few seconds
+  std::string maker = {};           // of the upstream; empty: it has none
+  std::string maker_backend = {};
 };
 
 // What management needs from the federation links. Any thread; nothing here blocks.

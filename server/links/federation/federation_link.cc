@@ -165,6 +165,7 @@ FederationLinkStatus FederationLink::status() const {
   const auto shown = shown_.get();
   const std::string_view state = shown->condition.state;
   const bool failed = state == "terminated";
+  const std::optional<Identity> maker = maker_of(plan_.upstream->parameter);
   return {.id = id_,
           .vhost = plan_.vhost,
           .is_queue = plan_.is_queue(),
@@ -184,7 +185,9 @@ FederationLinkStatus FederationLink::status() const {
           .since_ms = shown->since_ms,
           .forwarded = progress_.forwarded,
           .pending = progress_.pending,
-          .rate = rate_};
+          .rate = rate_,
+          .maker = maker ? maker->name : "",
+          .maker_backend = maker ? maker->backend() : ""};
 }
 
 }  // namespace leveret::server

@@ -8,6 +8,8 @@
 
 #include <boost/algorithm/string/predicate.hpp>
 
+#include "server/core/auth/directory_login.h"
+#include "server/core/auth/ldap/directory.h"
 #include "server/core/clients/access/access_check.h"
 
 namespace leveret::server {
@@ -16,6 +18,9 @@ namespace {
 using config::ParameterDefinition;
 using protocol::FieldTable;
 using protocol::FieldValue;
+
+// Under the key "user", an earlier release would take the name for one of its own users.
+constexpr const char* kLdapUserKey = "ldap_user";
 
 std::optional<FieldTable> maker_table(const ParameterDefinition& parameter) {
   if (!parameter.configures_links()) return std::nullopt;
@@ -36,13 +41,20 @@ std::vector<std::string> decode_words(const FieldValue& array) {
 
 Identity decode_maker(FieldTable table) {
   Identity maker;
-  maker.name = table.string_or("user");
+  maker.name = table.string_or(table.find(kLdapUserKey) ? kLdapUserKey : "user");
   const auto backend = table.get("backend").string();
   if (backend == "oauth2") maker.source = Identity::Source::kToken;
   if (backend == "http") maker.source = Identity::Source::kService;
+  if (backend == "ldap" || table.find(kLdapUserKey)) maker.source = Identity::Source::kLdap;
   maker.tags = decode_words(table.get("tags"));
   maker.scopes = decode_words(table.get("scopes"));
   maker.expires_at_s = table.integer_or("expires_at", 0);
+  return maker;
+}
+
+protocol::FieldTableBuilder name_of_maker(const Identity& user) {
+  protocol::FieldTableBuilder maker;
+  maker.string(user.source == Identity::Source::kLdap ? kLdapUserKey : "user", user.name);
   return maker;
 }
 
@@ -59,6 +71,24 @@ bool has_maker(const ParameterDefinition& parameter) {
   return maker_table(parameter).has_value();
 }
 
+std::optional<Identity> maker_of(const ParameterDefinition& parameter) {
+  const auto table = maker_table(parameter);
+  return table ? std::optional(decode_maker(*table)) : std::nullopt;
+}
+
+bool has_stopped_maker(const ParameterDefinition& parameter) {
+  const auto table = maker_table(parameter);
+  return table && table->get("stopped").boolean().value_or(false);
+}
+
+ParameterDefinition with_stopped_maker(const ParameterDefinition& parameter) {
+  const Identity user = maker_of(parameter).value();
+  protocol::FieldTableBuilder maker = name_of_maker(user);
+  // The expiry stops the link in an earlier release too.
+  maker.string("backend", user.backend()).boolean("stopped", true).int64("expires_at", 1);
+  return replace_maker(parameter, maker.bytes());
+}
+
 ParameterDefinition without_maker(ParameterDefinition parameter) {
   if (!has_maker(parameter)) return parameter;
   const FieldValue value = FieldTable(parameter.value).get("value");
@@ -69,18 +99,13 @@ ParameterDefinition without_maker(ParameterDefinition parameter) {
 ParameterDefinition with_maker(const ParameterDefinition& parameter, const Identity& user,
                                const Peer& peer) {
   if (user.source == Identity::Source::kLocal) return without_maker(parameter);
-  protocol::FieldTableBuilder maker;
-  maker.string("user", user.name).array("tags", encode_words(user.tags));
-  maker.boolean("loopback", peer.is_loopback);
-  if (user.source == Identity::Source::kToken) {
-    maker.string("backend", "oauth2");
-    if (!user.has_tag("administrator"))
-      maker.array("scopes", encode_words(user.scopes)).int64("expires_at", user.expires_at_s);
-  } else if (user.source == Identity::Source::kService) {
-    maker.string("backend", "http").string("host", peer.host);
-  } else {
-    maker.string("backend", "internal");
-  }
+  protocol::FieldTableBuilder maker = name_of_maker(user);
+  maker.array("tags", encode_words(user.tags)).boolean("loopback", peer.is_loopback);
+  maker.string("backend", user.backend());
+  if (user.source == Identity::Source::kService) maker.string("host", peer.host);
+  if (user.source == Identity::Source::kLdap ||
+      (user.source == Identity::Source::kToken && !user.has_tag("administrator")))
+    maker.array("scopes", encode_words(scopes_to_store(user)));
   return replace_maker(parameter, maker.bytes());
 }
 
@@ -88,10 +113,10 @@ ParameterDefinition with_imported_maker(const ParameterDefinition& parameter,
                                         const FieldValue& maker) {
   const FieldTable table = maker.entries();
   const auto backend = table.get("backend").string();
-  if (!table.get("user").string() ||
-      (backend != "internal" && backend != "oauth2" && backend != "http")) {
+  if (decode_maker(table).name.empty() || !has_word(config::kAuthBackends, backend.value_or(""))) {
     throw std::invalid_argument(
-        "the field 'maker' must be an object with a user and the backend internal, oauth2 or http");
+        "the field 'maker' must be an object with a user and the backend internal, oauth2, http or "
+        "ldap");
   }
   return replace_maker(parameter, table.bytes());
 }
@@ -107,7 +132,7 @@ ParameterDefinition with_present_tags(const ParameterDefinition& parameter,
   const auto table = maker_table(parameter);
   if (!table) return parameter;
   Identity maker = decode_maker(*table);
-  if (maker.source != Identity::Source::kOwn) return parameter;
+  if (maker.source != Identity::Source::kOwn || has_stopped_maker(parameter)) return parameter;
   const config::UserDefinition* user = users.get({maker.name});
   maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
   Peer peer;
@@ -126,24 +151,37 @@ ShovelRights::ShovelRights(const ParameterDefinition& parameter, Users users)
   const auto table = maker_table(parameter);
   if (!table) return;
   Identity maker = decode_maker(*table);
-  if (maker.source == Identity::Source::kOwn) {
-    const config::UserDefinition* user = users_.table->find_user(maker.name);
-    maker.tags = user == nullptr ? std::vector<std::string>() : user->tags;
-  }
+  is_stopped_ = has_stopped_maker(parameter);
+  if (maker.source == Identity::Source::kLdap && users_.directory && !is_stopped_)
+    maker.ldap_user = directory_user_of(users_, maker);
   maker_ = std::move(maker);
   if (const auto host = table->get("host").string()) host_ = *host;
   made_on_loopback_ = table->get("loopback").boolean().value_or(false);
 }
 
 bool ShovelRights::is_unrestricted() const {
-  if (!maker_) return true;
-  const bool backend_is_gone = (maker_->source == Identity::Source::kToken && !users_.issuer) ||
-                               (maker_->source == Identity::Source::kService && !users_.service);
-  return maker_->has_tag("administrator") && !backend_is_gone;
+  return !maker_ || (!is_stopped_ && users_.has_backend(maker_->source) &&
+                     has_word(tags_of(users_, *maker_), "administrator"));
 }
 
 bool ShovelRights::asks_auth_service() const {
-  return maker_ && maker_->source == Identity::Source::kService && !is_unrestricted();
+  if (!maker_ || is_stopped_) return false;
+  return maker_->ldap_user || (maker_->source == Identity::Source::kService && !is_unrestricted());
+}
+
+void ShovelRights::refuse_maker(const std::string& problem) const {
+  throw ShovelNotAllowed(
+      fmt::format("user '{}', who created this {}, {}", maker_->name, noun_, problem));
+}
+
+void ShovelRights::check_maker() const {
+  if (is_stopped_)
+    refuse_maker("was named in stop_links_of; save the " + noun_ + " again as another user");
+  if (!maker_ || !maker_->ldap_user) return;
+  const std::string outage = users_.directory->update(*users_.services->ldap, maker_->ldap_user);
+  if (!maker_->ldap_user->end_reason().empty())
+    refuse_maker("is no longer in the directory; save the " + noun_ + " again as another user");
+  if (!outage.empty()) throw AuthUnavailable("the LDAP directory does not answer");
 }
 
 Identity ShovelRights::identity_for(const Url& uri) const {
@@ -151,22 +189,19 @@ Identity ShovelRights::identity_for(const Url& uri) const {
     // Under the administrator's name, that user's rate limits apply.
     return uri.user ? Identity{*uri.user} : Identity::local(maker_ ? maker_->name : host_);
   }
-  const Identity& maker = *maker_;
-  const auto refuse = [this, &maker](const std::string& problem) {
-    throw ShovelNotAllowed(
-        fmt::format("user '{}', who created this {}, {}", maker.name, noun_, problem));
-  };
+  if (is_stopped_) check_maker();
+  Identity maker = *maker_;
+  maker.tags = tags_of(users_, maker);
   const bool is_own = maker.source == Identity::Source::kOwn;
-  if (is_own && users_.table->find_user(maker.name) == nullptr)
-    refuse("does not exist; save the " + noun_ + " again as another user");
-  if ((maker.source == Identity::Source::kToken && !users_.issuer) ||
-      (maker.source == Identity::Source::kService && !users_.service))
-    refuse("logged in by a method that is now turned off; save the " + noun_ +
-           " again as another user");
+  if (users_.has_own_permissions(maker) && users_.table->find_user(maker.name) == nullptr)
+    refuse_maker("does not exist; save the " + noun_ + " again as another user");
+  if (!users_.has_backend(maker.source))
+    refuse_maker("logged in by a method that is now turned off; save the " + noun_ +
+                 " again as another user");
   if (maker.expires_at_s != 0 && std::time(nullptr) >= maker.expires_at_s)
-    refuse("used a token that has expired; save the " + noun_ + " again with a new token");
+    refuse_maker("used a token that has expired; save the " + noun_ + " again");
   if (uri.user && (!is_own || *uri.user != maker.name))
-    refuse("may not act as user '" + *uri.user + "'; remove the user from the URI");
+    refuse_maker("may not act as user '" + *uri.user + "'; remove the user from the URI");
   return maker;
 }
 
@@ -189,6 +224,7 @@ bool is_migration(const config::ShovelSettings& shovel) {
 }
 
 std::string ShovelRights::check(const config::ShovelSettings& shovel) const {
+  check_maker();
   if (is_migration(shovel) && (!keeps_routing(shovel) || !shovel.source.queue ||
                                shovel.delete_after != config::ShovelSettings().delete_after))
     throw ShovelNotAllowed("migration needs keep_routing and src-queue, and no src-delete-after");

@@ -17,9 +17,15 @@
 namespace leveret::server {
 
 bool has_maker(const config::ParameterDefinition& parameter);
+// The maker as it was stored, if there is one.
+std::optional<Identity> maker_of(const config::ParameterDefinition& parameter);
+bool has_stopped_maker(const config::ParameterDefinition& parameter);
+// The link then does nothing until a user saves it again. REQUIRES: has_maker().
+config::ParameterDefinition with_stopped_maker(const config::ParameterDefinition& parameter);
 // These three return a parameter of any other component unchanged.
 config::ParameterDefinition without_maker(config::ParameterDefinition parameter);
-// Replaces the maker by `user`, whose request came from `peer`.
+// Replaces the maker by `user`, whose request came from `peer`. A token's scopes are stored, but
+// not its expiry.
 config::ParameterDefinition with_maker(const config::ParameterDefinition& parameter,
                                        const Identity& user, const Peer& peer);
 // `maker` is what exported_maker() returned. Throws std::invalid_argument.
@@ -62,6 +68,9 @@ class ShovelRights {
 
  private:
   bool is_unrestricted() const;
+  [[noreturn]] void refuse_maker(const std::string& problem) const;
+  // Throws ShovelNotAllowed if the maker may have no link at all. May block.
+  void check_maker() const;
   std::string check_local_end(const config::ShovelSettings::End& end, const Url& uri,
                               bool is_source) const;
 
@@ -70,6 +79,7 @@ class ShovelRights {
   std::string noun_;  // what errors call the parameter
   std::string host_;
   bool made_on_loopback_ = false;
+  bool is_stopped_ = false;
 };
 
 // Whether the URI logs in with a client certificate instead of a password.

@@ -9,8 +9,6 @@
 
 #include "config/model/password.h"
 #include "protocol/base/base64.h"
-#include "protocol/base/crypto.h"
-#include "server/core/auth/token_issuer.h"
 #include "server/runtime/process/log_area.h"
 
 namespace leveret::server {
@@ -32,23 +30,6 @@ bool accepts_json(const HttpRequest& request) {
   const std::vector<std::string> types = split_words(request.header("accept"), ",; ");
   return types.empty() || has_word(types, "*/*") || has_word(types, "application/*") ||
          has_word(types, "application/json");
-}
-
-HttpResponse login_failed(const HttpRequest& request) {
-  HttpResponse response = error_response({401, "not_authorized", "Login failed"});
-  // The management UI gets no challenge, because the browser would open its own login dialog.
-  if (!request.headers.contains("x-requested-with"))
-    response.headers["www-authenticate"] = "Basic realm=\"RabbitMQ Management\"";
-  return response;
-}
-
-HttpResponse refuse_login(const HttpRequest& request, const HttpLogins::Result& login_result) {
-  if (login_result.busy.empty()) return login_failed(request);
-  HttpResponse response = error_response(
-      {429, "too_many_requests",
-       "The login was not checked: " + login_result.busy + ". Try again in a second."});
-  response.headers["retry-after"] = "1";
-  return response;
 }
 
 HttpResponse allowed_methods(int status, const std::map<std::string, Match>& matches) {
@@ -85,22 +66,9 @@ bool login_may_wait(const Users& users, const HttpRequest& request) {
 // since its login. Returns false if the user was deleted or the token has expired.
 bool update_user(const BrokerContext& node, Identity& user) {
   if (user.expires_at_s != 0 && user.expires_at_s <= node.clock().wall_ms() / 1000) return false;
-  if (user.source != Identity::Source::kOwn) return true;
   const auto users = node.users.get();
-  const config::UserDefinition* own = users->table->find_user(user.name);
-  if (own != nullptr) user.tags = own->tags;
-  return own != nullptr;
-}
-
-// The broker makes the PKCE verifier, because browsers offer no hash function to a page that is
-// served without TLS.
-std::string sign_on_offer(const TokenIssuer& issuer) {
-  const auto secret = [] { return random_text(43); };
-  return json_object([&, verifier = secret()](JsonWriter& out) {
-    out.field("address", issuer.sign_on_address(verifier))
-        .field("code_verifier", verifier)
-        .field("state", secret());
-  });
+  user.tags = tags_of(*users, user);
+  return !users->has_own_permissions(user) || users->table->find_user(user.name) != nullptr;
 }
 
 void audit(Call& call, int status) {
@@ -132,6 +100,10 @@ void audit(Call& call, int status) {
 }  // namespace
 
 HttpPlan Api::plan(const HttpRequest& request) {
+  if (is_portal_login(request)) {
+    return HttpTask{&lanes_.slow_logins, "form " + request.peer.host, kHttpSmallBody,
+                    [this](const HttpRequest& whole) { return login_page_.accept_portal(whole); }};
+  }
   if (request.method != "GET" && request.method != "HEAD" && !is_origin_allowed(request) &&
       is_cross_origin(request)) {
     return error_response({403, "forbidden",
@@ -140,9 +112,10 @@ HttpPlan Api::plan(const HttpRequest& request) {
   }
   if (request.path == std::vector<std::string>{"api", "login"} &&
       has_word(kLoginMethods, request.method)) {
-    return HttpTask{
-        &lanes_.slow_logins, "form " + request.peer.host, kHttpSmallBody,
-        [this](const HttpRequest& whole) { return with_api_headers(whole, log_in_or_out(whole)); }};
+    return HttpTask{&lanes_.slow_logins, "form " + request.peer.host, kHttpSmallBody,
+                    [this](const HttpRequest& whole) {
+                      return with_api_headers(whole, login_page_.answer(whole));
+                    }};
   }
   auto routed = route_request(request);
   if (auto* refusal = std::get_if<HttpResponse>(&routed))
@@ -221,33 +194,9 @@ HttpResponse Api::answer(const HttpRequest& request, const Match& match, Identit
   if (!management_.node.serving && !endpoint.pattern.starts_with("process"))
     return error_response({503, "stopped", "the application is stopped; start it with start_app"});
   Call call(management_, request, std::move(user));
+  if (endpoint.role != Role::kAnyone) log_missing_tag(call);
   HttpResponse response = run_endpoint(call, match);
   if (endpoint.method != "GET" && !endpoint.is_read_only) audit(call, response.status);
-  return response;
-}
-
-HttpResponse Api::log_in_or_out(const HttpRequest& request) {
-  HttpResponse response;
-  if (request.method == "DELETE") {
-    response.headers["set-cookie"] = logins_.close_session(request);
-    return response;
-  }
-  const std::shared_ptr<TokenIssuer> issuer = management_.node.users.get()->issuer;
-  const bool signs_on = issuer && issuer->offers_sign_on();
-  if (request.method == "GET") return HttpResponse(200, signs_on ? sign_on_offer(*issuer) : "{}");
-  const Query form = parse_query(request.body).value_or(Query());
-  const HttpLogins::Result login_result =
-      logins_.check(request, {value_or(form, "username"), signs_on && form.contains("code")
-                                                              ? issuer->token_for(form)
-                                                              : value_or(form, "password")});
-  response = refuse_login(request, login_result);
-  if (login_result.user) {
-    Call call(management_, request, *login_result.user);
-    response = run_endpoint(call, find_endpoints({"api", "whoami"}).at("GET"));
-    if (response.status == 200)
-      response.headers["set-cookie"] = logins_.open_session(request, login_result);
-  }
-  response.delay_ms = login_result.delay_ms;
   return response;
 }
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/management/api/clients/logins.h"
+#include "server/management/api/clients/login_page.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/api/lanes.h"
 
@@ -34,11 +34,11 @@ class Api {
   HttpResponse answer(const HttpRequest& request, const Match& match, Identity user);
   bool is_origin_allowed(const HttpRequest& request) const;
   HttpResponse with_api_headers(const HttpRequest& request, HttpResponse response) const;
-  HttpResponse log_in_or_out(const HttpRequest& request);
 
   Management management_;
   const std::vector<std::string> allowed_origins_;
   HttpLogins logins_;
+  LoginPage login_page_{management_, logins_};
   ApiLanes lanes_;
 };
 

@@ -16,6 +16,7 @@
 #include "server/core/control/routes/routing_problems.h"
 #include "server/core/queues/inspection/exchange_tallies.h"
 #include "server/ha/replication/remote_clock.h"
+#include "server/management/diagnosis/login_findings.h"
 #include "server/management/diagnosis/queue_diagnosis.h"
 #include "server/management/diagnosis/resource_findings.h"
 #include "server/management/diagnosis/routing_findings.h"
@@ -85,15 +86,7 @@ void add_near_limits(Findings& all, const BrokerContext& node, const NodeState& 
   const NodeFigures& own = state.nodes.front();
   if (own.descriptors > own.descriptors_max / 10 * 9)
     warn("files_near", own.descriptors, own.descriptors_max);
-  const auto expiries = node.certificate_expiries.get();
-  for (const auto& [file, end_s] : *expiries) {
-    constexpr std::int64_t kFortnightMs = 14 * 86'400'000LL;
-    const std::int64_t left = end_s * 1000 - node.clock().wall_ms();
-    if (left < kFortnightMs)
-      all.push_back(of_node(node, Severity::kWarning,
-                            left < 0 ? "certificate_expired" : "certificate_expires",
-                            {{"file", file}, {"time", duration_text(std::abs(left))}}));
-  }
+  add_login_findings(all, node);
 }
 
 // Returns null if the peer is reachable and up to date.

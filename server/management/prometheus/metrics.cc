@@ -157,9 +157,9 @@ void write_store_metrics(Exposition& out, const BrokerContext& node, const NodeS
              state.counts[NodeCount::kWrittenBytes]);
   out.single("leveret_message_memory_bytes", "Memory that messages take", state.message_memory);
   out.begin("leveret_certificate_expiry_timestamp_seconds", "Expiry time of a certificate in use");
-  const auto expiries = node.certificate_expiries.get();
-  for (const auto& [file, end] : *expiries)
-    out.sample(Exposition::labels({{"file", file}}), static_cast<double>(end));
+  const auto certificates = node.certificates.get();
+  for (const auto& [file, end] : certificates->expiries)
+    out.sample(Exposition::labels({{"file", file}}), static_cast<double>(end.at_s));
 }
 
 }  // namespace

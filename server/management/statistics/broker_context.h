@@ -15,6 +15,7 @@
 #include "server/core/queues/discards/loss_register.h"
 #include "server/ha/replication/controls.h"
 #include "server/management/statistics/reloads.h"
+#include "server/runtime/net/certificate_report.h"
 
 namespace leveret::server {
 
@@ -72,7 +73,7 @@ struct BrokerContext {
   Latest<config::Settings> settings = {};
   Latest<std::vector<config::ConfigurationFinding>> configuration_findings = {};
   Latest<Users> users = {};
-  Latest<std::map<std::string, std::int64_t>> certificate_expiries = {};  // see TlsContext
+  Latest<CertificateReport> certificates = {};
   std::atomic<bool> serving{true};  // false between stop_app and start_app
 };
 

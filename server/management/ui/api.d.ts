@@ -226,11 +226,11 @@ type PolicyEffect = Numbers<'queues' | 'exchanges' | 'changed' | 'lost' | 'expir
 };
 type Shovel = Named &
   Declared &
-  Partial<Texts<'reason' | `${'src' | 'dest'}_${'uri' | 'queue' | 'exchange'}`>> & {
+  Partial<Texts<'reason' | 'maker' | `${'src' | 'dest'}_${'uri' | 'queue' | 'exchange'}`>> & {
     state: 'starting' | 'running' | 'terminated';
     forwarded: number;
   };
-type Upstream = Named & Declared & Partial<Texts<'exchange' | 'queue'>> & { uri: string; max_hops: number };
+type Upstream = Named & Declared & Partial<Texts<'exchange' | 'queue' | 'maker'>> & { uri: string; max_hops: number };
 type FederationLink = Named &
   Texts<'id' | 'node' | 'type' | 'upstream' | 'uri'> &
   Numbers<'rate' | 'forwarded' | 'pending'> &

@@ -100,6 +100,7 @@ class CurlTransfer {
     set(CURLOPT_TIMEOUT_MS, std::max(static_cast<long>(request.timeout.count()), 1L));
     if (url.user)
       add_header("Authorization: Basic " + encode_base64(*url.user + ":" + url.password));
+    if (parse_url(request.origin)) add_header("Origin: " + request.origin);
     if (request.form) set(CURLOPT_COPYPOSTFIELDS, encode_query(*request.form).c_str());
     set(CURLOPT_HTTPHEADER, headers_);
   }

@@ -19,6 +19,7 @@ struct OutboundRequest {
   // For the complete request, including name lookup, connection and TLS handshake.
   std::chrono::milliseconds timeout = {};
   std::size_t body_max = 0;  // bytes of the response
+  std::string origin = {};   // for the header Origin; empty: none
 };
 
 struct OutboundResponse {

@@ -31,6 +31,20 @@ ClientStream::ClientStream(const std::string& host, std::uint16_t port,
 ClientStream::ClientStream(std::unique_ptr<Transport> transport, WaitTimeout timeout)
     : timeout_(timeout), transport_(std::move(transport)) {}
 
+void ClientStream::start_tls(const std::shared_ptr<const TlsContext>& tls,
+                             const std::string& server_name) {
+  if (!input_.empty()) throw std::runtime_error("unexpected bytes before the TLS handshake");
+  auto secure = std::make_unique<TlsTransport>(std::make_unique<TcpTransport>(socket().release()),
+                                               tls, server_name);
+  for (const Deadline until = deadline(); secure->continue_handshake() == Transport::Status::kWait;
+       check_deadline(until)) {
+    pollfd ready{secure->descriptor(), POLLIN, 0};
+    ::poll(&ready, 1, static_cast<int>(kWaitSlice.count()));
+  }
+  if (!secure->peer().tls) throw_connection_lost(*secure);
+  transport_ = std::move(secure);
+}
+
 void throw_connection_lost(const Transport& transport) {
   const std::string problem = transport.problem();
   throw std::runtime_error(problem.empty() ? "the connection is lost" : problem);

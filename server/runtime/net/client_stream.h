@@ -39,6 +39,10 @@ class ClientStream {
   ClientStream(int descriptor, WaitTimeout timeout);
   ClientStream(std::unique_ptr<Transport> transport, WaitTimeout timeout);
 
+  // Turns a plain connection into one with TLS. Blocks. Nothing may have been received that was not
+  // read, because it would pass for encrypted.
+  void start_tls(const std::shared_ptr<const TlsContext>& tls, const std::string& server_name);
+
   Socket& socket() { return transport_->socket(); }
   Buffer& input() { return input_; }
   Buffer& output() { return output_.buffer(); }

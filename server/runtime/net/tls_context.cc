@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <system_error>
 
+#include "server/runtime/net/certificate_files.h"
+#include "server/runtime/net/revocation_lists.h"
 #include "server/runtime/net/tls_names.h"
 
 namespace leveret::server {
@@ -21,12 +23,6 @@ using LoginFrom = config::TlsSettings::LoginFrom;
 
 void require_tls(long result, const std::string& what) {
   if (result != 1) throw std::runtime_error("TLS: cannot use " + what + ": " + take_tls_error());
-}
-
-std::time_t seconds_of(const ASN1_TIME* time) {
-  std::tm parts{};
-  ASN1_TIME_to_tm(time, &parts);
-  return timegm(&parts);
 }
 
 std::string login_name_of(const X509* certificate, LoginFrom from) {
@@ -96,6 +92,7 @@ std::string take_tls_error() {
 
 std::string fingerprint_of_files(const config::TlsSettings& settings) {
   std::vector<std::string> files{settings.ca_file};
+  files.insert(files.end(), settings.crl_files.begin(), settings.crl_files.end());
   for (const auto& certificate : settings.certificates)
     files.insert(files.end(), {certificate.file, certificate.key_file});
   std::string stamp;
@@ -143,17 +140,19 @@ TlsContext::TlsContext(const config::TlsSettings& settings)
     if (!kept) throw;
     spdlog::warn("{}; the last valid TLS files stay in use", error.what());
     contexts_.clear();
+    report_ = {};
     load(*kept);
     files_ = fallback->files();
   }
 }
 
 void TlsContext::load(const config::TlsSettings& settings) {
+  const Authorities authorities(settings.ca_file);
+  const bool checks_clients = settings.client_certificates != config::TlsSettings::Clients::kNone;
   for (const auto& certificate : settings.certificates) {
     const std::string& name = settings_.certificates.at(contexts_.size()).file;
     SSL_CTX* context = add_context(certificate);
     require_tls(!certificate.file.empty(), "a certificate without a file");
-    expiries_[name] = seconds_of(X509_get0_notAfter(SSL_CTX_get0_certificate(context)));
     if (settings.only_1_3) SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
     if (settings.only_1_2) SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
     if (settings.kernel) SSL_CTX_set_options(context, SSL_OP_ENABLE_KTLS);
@@ -165,7 +164,16 @@ void TlsContext::load(const config::TlsSettings& settings) {
                   "the cipher suites " + settings.cipher_suites);
     }
     ask_for_certificates(context, settings);
+    report_chain(context, name, authorities, settings_.ca_file, &report_);
     complete_chain(context, settings.ca_file);
+  }
+  if (checks_clients) report_authorities(authorities, settings_, &report_);
+  if (!settings.crl_files.empty()) {
+    revocation_lists_ = std::make_shared<RevocationLists>();
+    for (std::size_t i = 0; i < settings.crl_files.size(); ++i)
+      revocation_lists_->add(settings.crl_files[i], settings_.crl_files.at(i), authorities,
+                             &report_);
+    for (const auto& context : contexts_) revocation_lists_->apply_to(context.get());
   }
   SSL_CTX_set_tlsext_servername_callback(native(), choose_by_name);
   SSL_CTX_set_tlsext_servername_arg(native(), this);
@@ -247,8 +255,8 @@ TlsInfo TlsContext::tls_info_of(const SSL* connection) const {
   facts.subject = rabbitmq_name_text(X509_get_subject_name(certificate));
   facts.issuer = rabbitmq_name_text(X509_get_issuer_name(certificate));
   facts.validity = fmt::format("{:%FT%TZ} - {:%FT%TZ}",
-                               fmt::gmtime(seconds_of(X509_get0_notBefore(certificate))),
-                               fmt::gmtime(seconds_of(X509_get0_notAfter(certificate))));
+                               fmt::gmtime(seconds_since_1970(X509_get0_notBefore(certificate))),
+                               fmt::gmtime(seconds_since_1970(X509_get0_notAfter(certificate))));
   facts.login_name = login_name_of(certificate, settings_.login_from);
   return facts;
 }

@@ -1,8 +1,6 @@
 #pragma once
 
 #include <array>
-#include <cstdint>
-#include <map>
 #include <memory>
 #include <openssl/types.h>
 #include <stdexcept>
@@ -10,10 +8,13 @@
 #include <vector>
 
 #include "config/access_settings.h"
+#include "server/runtime/net/certificate_report.h"
 #include "server/runtime/net/peer.h"
 #include "server/runtime/net/tls_files.h"
 
 namespace leveret::server {
+
+class RevocationLists;
 
 // The settings for TLS connections that the broker opens.
 struct TlsClientSettings {
@@ -40,8 +41,8 @@ class TlsContext {
   SSL_CTX* native() const { return contexts_.front().get(); }
   // REQUIRES: the handshake is over.
   TlsInfo tls_info_of(const SSL* connection) const;
-  // The expiry time of each server certificate in seconds since 1970, by file.
-  const std::map<std::string, std::int64_t>& expiries() const { return expiries_; }
+  // For a server context.
+  const CertificateReport& report() const { return report_; }
   // For a server context: its settings, and fingerprint_of_files() from just before the files were
   // read.
   const config::TlsSettings& settings() const { return settings_; }
@@ -57,7 +58,8 @@ class TlsContext {
   static unsigned copy_shared_key(SSL* connection, unsigned char* into, unsigned capacity);
 
   std::vector<std::shared_ptr<SSL_CTX>> contexts_;  // one for each certificate
-  std::map<std::string, std::int64_t> expiries_;
+  CertificateReport report_;
+  std::shared_ptr<RevocationLists> revocation_lists_;  // null: none
   config::TlsSettings settings_;
   std::string stamp_;
   TlsFiles files_;

@@ -20,6 +20,7 @@ TlsFiles read_tls_files(const config::TlsSettings& settings) {
     if (contents << std::ifstream(path, std::ios::binary).rdbuf()) files[path] = contents.str();
   };
   add(settings.ca_file);
+  for (const std::string& list : settings.crl_files) add(list);
   for (const auto& certificate : settings.certificates) {
     add(certificate.file);
     add(certificate.key_file);
@@ -43,6 +44,9 @@ TlsFallback* TlsFallback::current() {
 std::optional<config::TlsSettings> TlsFallback::redirect(config::TlsSettings settings) {
   // The authorities are optional.
   redirect_file(&settings.ca_file);
+  for (std::string& list : settings.crl_files) {
+    if (!redirect_file(&list)) return std::nullopt;
+  }
   for (auto& certificate : settings.certificates) {
     if (!redirect_file(&certificate.file) || !redirect_file(&certificate.key_file))
       return std::nullopt;

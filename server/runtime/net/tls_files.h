@@ -31,7 +31,7 @@ class TlsFallback {
   static TlsFallback* current();
   const TlsFiles& files() const { return files_; }
   // Returns the settings with paths of anonymous memory files, which last as long as this object.
-  // Empty if the contents of a certificate or key are missing.
+  // Empty if the contents of a certificate, key or revocation list are missing.
   std::optional<config::TlsSettings> redirect(config::TlsSettings settings);
 
  private:

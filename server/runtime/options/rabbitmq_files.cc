@@ -12,6 +12,7 @@
 #include "config/rabbitmq/enabled_plugins.h"
 #include "config/rabbitmq/erlang_sources.h"
 #include "config/rabbitmq/rabbitmq_conf.h"
+#include "config/rabbitmq/rabbitmq_conf_ldap.h"
 #include "config/yaml/yaml_text.h"
 #include "protocol/base/words.h"
 #include "server/runtime/options/environment.h"
@@ -41,6 +42,19 @@ std::optional<std::string> text_if_present(const std::string& path) {
                          "could allow more access. Move it to rabbitmq.conf or leveret.yaml.");
 }
 
+bool has_ldap(const config::Configuration& configuration) {
+  return configuration.settings.auth.ldap || configuration.ldap.is_pending;
+}
+
+// Only files are read for LDAP. Without a query that stands elsewhere, its default would apply.
+void refuse_ldap_argument(const std::string& source, const config::ErlangSetting& setting,
+                          config::Configuration* configuration) {
+  if (configuration->settings.auth.ldap)
+    refuse_ignored_setting(source, setting.key + " of " + setting.application);
+  if (configuration->ldap.is_pending)
+    configuration->ldap.error = source + " sets " + setting.key + ". Move it to rabbitmq.conf";
+}
+
 void refuse_restrictions(const std::string& source,
                          const std::vector<config::ErlangSetting>& settings,
                          config::Configuration* configuration) {
@@ -49,6 +63,8 @@ void refuse_restrictions(const std::string& source,
     if (config::may_restrict_access(setting) ||
         (serves_others && config::may_restrict_other_protocols(setting)))
       refuse_ignored_setting(source, setting.key + " of " + setting.application);
+    if (setting.application == config::kLdapApplication)
+      refuse_ldap_argument(source, setting, configuration);
     // Earlier releases have started with such a setting, so it must not stop an upgrade.
     if (config::sets_anonymous_login(setting)) {
       configuration->settings.amqp10.anonymous.allowed = false;
@@ -62,7 +78,11 @@ void refuse_restrictions(const std::string& source,
 void check_erlang_sources(const std::string& main_file, config::Configuration* configuration) {
   const auto loaded = config::find_erlang_definitions(main_file);
   for (config::ErlangSource& source : config::read_erlang_sources(main_file)) {
-    std::string applied;
+    const auto is_of_ldap = [&](const config::ErlangSetting& it) {
+      return source.is_file && has_ldap(*configuration) &&
+             it.application == config::kLdapApplication;
+    };
+    std::string applied = std::erase_if(source.settings, is_of_ldap) > 0 ? " apart from LDAP" : "";
     std::erase_if(source.settings, [&](const config::ErlangSetting& it) {
       const bool applies = !it.nodes.empty() || (configuration->from_rabbitmq_conf && loaded &&
                                                  it.definitions_path == loaded->path);

@@ -71,13 +71,14 @@ class ConfigSchemaWriter {
   }
 
   void write_forms(const Key& key) {
-    write_single_forms(key);
-    if ((key.forms & (Key::kList | Key::kNamedList)) == 0) return;
-    out_.object([&] {
-      out_.field("type", Names{"array", "null"});
-      out_.object("items", [&] { out_.array("anyOf", [&] { write_single_forms(key); }); });
-    });
-    if ((key.forms & Key::kNamedList) == 0) return;
+    if ((key.forms & Key::kMapOfMappings) == 0) write_single_forms(key);
+    if ((key.forms & (Key::kList | Key::kNamedList)) != 0) {
+      out_.object([&] {
+        out_.field("type", Names{"array", "null"});
+        out_.object("items", [&] { out_.array("anyOf", [&] { write_single_forms(key); }); });
+      });
+    }
+    if ((key.forms & (Key::kNamedList | Key::kMapOfMappings)) == 0) return;
     out_.object([&] {
       out_.field("type", "object");
       out_.object("additionalProperties",

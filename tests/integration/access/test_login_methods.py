@@ -108,7 +108,7 @@ def test_a_session_ends_after_its_timeout(tmp_path):
 
 
 @pytest.mark.parametrize(("text", "reason"), [
-    ("auth: {backends: []}", "nobody could log in"), ("auth: {backends: [ldap]}", "internal, oauth2 or http"),
+    ("auth: {backends: []}", "nobody could log in"), ("auth: {backends: [pam]}", "oauth2, http or ldap"),
     ("auth: {backends: [http]}", "which is not configured"), ("auth: {mechanisms: [PLAIN, plain]}", "twice"),
     ("metrics: {basic_auth: false}", "no login"), ("compatibility: {rabbitmq_version: 4}", "such as 3.13.7")])
 def test_mistakes_in_the_keys_are_refused(tmp_path, text, reason):

@@ -180,7 +180,7 @@ def test_a_shovel_moves_all_in_order_and_goes_on_after_a_lost_connection(api, cl
         "dest-uri": "amqp://", "dest-queue": "q"}})
     eventually(lambda: old("GET", "queues/%2F/q")["messages"] == 0)
     assert client.bodies("q") == bodies
-    assert "guest" not in str(api("GET", "shovels"))
+    assert "guest:guest" not in str(api("GET", "shovels"))
     old("DELETE", "connections/username/guest")
     connect(old.daemon.address).channel().publish("", "q", b"later")
     assert client.get_soon("q", timeout=60).body == b"later"

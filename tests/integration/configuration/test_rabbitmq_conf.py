@@ -37,10 +37,10 @@ def test_variables_other_keys_and_files_are_put_into_values(tmp_path, monkeypatc
     ("default_policies.operator.a.max_length = many", "default_policies.operator.a.max_length"),
     ("cluster_formation.classic_config.nodes.1 = a@h\ncluster_formation.classic_config.nodes.2 = b@h", "a second node"),
     ("loopback_users = true", "Use none"),
-    ("auth_backends.1 = ldap", "other users could log in"),
-    ("auth_backends.10 = internal\nauth_backends.2 = ldap", "'auth_backends.2' cannot be honoured"),
+    ("auth_backends.1 = amqp", "other users could log in"),
+    ("auth_backends.10 = internal\nauth_backends.2 = amqp", "'auth_backends.2' cannot be honoured"),
     ("auth_backends.1.authn = internal\nauth_backends.1.authz = http", "cannot be honoured"),
-    ("auth_backends.1 = cache\nauth_cache.cached_backend = ldap", "cannot be honoured"),
+    ("auth_backends.1 = cache\nauth_cache.cached_backend = amqp", "cannot be honoured"),
     ("auth_backends.1 = internal_loopback", "cannot be honoured"),
     ("auth_backends.1 = oauth2", "Set auth_oauth2.resource_server_id"),
     ("auth_backends.1 = oauth2\nauth_oauth2.resource_servers.a.id = a", "one resource server"),
@@ -73,7 +73,7 @@ def test_what_cannot_be_honoured_stops_the_start(tmp_path, lines, reason):
 
 
 def test_what_allows_nothing_more_only_gets_a_warning(tmp_path):
-    warned = ["auth_backends.2 = ldap", "auth_mechanisms.2 = GSSAPI", "auth_oauth2.resource_server_id = mq",
+    warned = ["auth_backends.2 = amqp", "auth_mechanisms.2 = GSSAPI", "auth_oauth2.resource_server_id = mq",
               "management.tcp.idle_timeout = 1", "vhost_max = 5", "mqtt.max_connections = 9",
               "log.file.rotation.size = 1", "default_user =\u00a0app"]
     silent = ["auth_backends.1 = internal", "auth_mechanisms.1 = PLAIN", "prometheus.authentication.enabled = false"]
@@ -139,7 +139,7 @@ def test_a_restricting_variable_without_effect_stops_the_start(tmp_path, variabl
 
 def test_further_files_and_plugins_may_be_named_by_variables(tmp_path):
     (tmp_path / "more").mkdir()
-    (tmp_path / "more/a.conf").write_text("auth_backends.1 = ldap")
+    (tmp_path / "more/a.conf").write_text("auth_backends.1 = amqp")
     for files in ("more", "more/*.conf"):
         assert "a.conf:1" in check_config(tmp_path, "", RABBITMQ_CONFIG_FILES=str(tmp_path / files))[1]
     (tmp_path / "plugins").write_text("[rabbitmq_top].")

@@ -1,12 +1,15 @@
 """A shovel does only what the user who made it may do."""
 import http.server
 import json
+import subprocess
 import threading
 import time
 from urllib.parse import parse_qsl
 
 import jwt
 import pytest
+from auth_mocks import Key
+from daemon import binary
 from management import EVERYTHING, QUICK_HASHES, Api, eventually
 from shovel_tools import await_state, definition, fill, put_shovel, status, take, uri_of
 
@@ -153,17 +156,18 @@ def test_a_shovel_of_the_configuration_file_has_all_rights(start_daemon):
     assert {it["user"] for it in api("GET", "connections")} == {"shovel"}
 
 
-def test_the_status_needs_the_tag_monitoring_and_access_to_the_vhost(api, maker):
+def test_the_status_needs_a_tag_and_access_to_the_vhost(api, maker):
     put_shovel(api, **MOVE)
     watcher = api.add_user("watcher", "monitoring", EVERYTHING)
-    assert maker.send("GET", "shovels")[0] == 401
+    assert api.add_user("plain", "management").send("GET", "shovels")[0] == 401
+    assert status(maker)["name"] == "s"
     assert status(watcher)["name"] == "s"
     api("DELETE", "permissions/%2F/watcher")
     assert watcher("GET", "shovels") == []
 
 
 @pytest.mark.timed
-def test_a_shovel_has_the_scopes_of_its_token_until_that_expires(start_daemon, connect, tmp_path):
+def test_a_shovel_keeps_the_scopes_of_its_token_after_that_expires(start_daemon, connect, tmp_path):
     (tmp_path / "keys").write_text('{"keys": [{"kty": "oct", "k": "czNjcmV0"}]}')
     api = Api(start_daemon("auth: {oauth2: {resource_server_id: mq, key_files: [../keys]}}\n" + QUEUES))
 
@@ -173,11 +177,56 @@ def test_a_shovel_has_the_scopes_of_its_token_until_that_expires(start_daemon, c
         return api.send("PUT", "parameters/shovel/%2F/s", definition(**MOVE | keys), Authorization=f"Bearer {token}")[0]
 
     assert [put(600, src_queue="secret"), put(600, src_uri="amqp://guest@"), put(3)] == [401, 401, 201]
-    await_state(api, "terminated", "expired")
-    assert put(600) == 204
+    time.sleep(3)
+    api.kill_and_start()
+    await_state(api, "running")
+    assert (status(api)["maker"], status(api)["maker_backend"]) == ("guest", "oauth2")
     client = connect(api.daemon.address).channel()
     fill(client, "mine.a", [1])
     assert take(client, "mine.b", 1) == [1]
+
+
+def test_a_token_that_an_earlier_release_has_stored_still_expires(start_daemon, tmp_path):
+    api = Api(start_daemon(json.dumps({"auth": Key("one").settings(tmp_path), "queues": ["mine.a", "mine.b"]})))
+    maker = {"user": "kim", "backend": "oauth2", "scopes": ["read:*/*", "write:*/*"], "expires_at": 1000}
+    row = {"vhost": "/", "component": "shovel", "name": "s", "maker": maker}
+    api("POST", "definitions", {"parameters": [row | definition(**MOVE)]})
+    await_state(api, "terminated", "expired")
+
+
+def test_one_command_stops_all_links_of_a_maker_until_they_are_saved_again(api, client):
+    boss = api.add_user("boss", "administrator")
+    remote = uri_of(api.daemon.address)
+    put_shovel(boss, src_exchange="amq.fanout", dest_queue="mine.b")
+    boss("PUT", "parameters/shovel/%2F/remote", definition(src_uri=remote, dest_uri=remote, **MOVE))
+    boss("PUT", "parameters/federation-upstream/%2F/up", {"value": {"uri": remote, "exchange": "amq.topic"}})
+    api("PUT", "parameters/shovel/%2F/other", definition(src_queue="secret", dest_queue="mine.b"))
+    api("PUT", "policies/%2F/fed", {"pattern": "^amq.direct$", "definition": {"federation-upstream": "up"}})
+
+    def states():
+        links = [(it["upstream"], it["status"], it["maker"]) for it in api("GET", "federation-links")]
+        return sorted([(it["name"], it["state"], it["maker"]) for it in api("GET", "shovels")] + links)
+
+    running = [("other", "running", "guest"), ("remote", "running", "boss"), ("s", "running", "boss"),
+               ("up", "running", "boss")]
+    eventually(lambda: states() == running)
+    command = [binary().with_name("leveretctl"), "--data-dir", api.daemon.data, "stop_links_of", "boss"]
+    assert subprocess.check_output([*command, "--dry-run"], text=True).count("false") == 3
+    assert states() == running
+    assert subprocess.check_output(command, text=True).count("true") == 3
+    stopped = [running[0], ("remote", "terminated", "boss"), ("s", "terminated", "boss"), ("up", "error", "boss")]
+    eventually(lambda: states() == stopped)
+    client.call("confirm.select")
+    client.publish("amq.fanout", "", b"1", delivery_mode=2)
+    client.wait("basic.ack")
+
+    api("POST", "definitions", api("GET", "definitions"))
+    api.kill_and_start()
+    api("DELETE", "shovels/vhost/%2F/s/restart")
+    eventually(lambda: states() == stopped)
+    assert api("GET", "queues/%2F/mine.b")["messages"] == 0
+    put_shovel(api, src_exchange="amq.fanout", dest_queue="mine.b")
+    eventually(lambda: api("GET", "queues/%2F/mine.b")["messages"] == 1)
 
 
 class AuthService(http.server.BaseHTTPRequestHandler):

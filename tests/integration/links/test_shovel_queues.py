@@ -189,3 +189,18 @@ def test_the_loss_of_a_remote_backlog_is_planned_and_reported(site):
     site.reload(QUICK_HASHES, "--allow-loss")
     eventually(lambda: site.losses() == [("shovel", 5)])
     assert site.api("DELETE", "losses/%2F/s?kind=shovel") == {"dismissed": 1}
+
+
+def test_stopping_the_links_of_a_user_drops_a_remote_backlog_only_with_consent(site):
+    def stop(query):
+        [link] = site.api("POST", f"users/pat/stop-links?{query}")["links"]
+        return link
+
+    site.channel().queue("to", durable=True, arguments=FULL_AT_THREE)
+    put_shovel(site.api.add_user("pat", "administrator"), src_uri=uri_of(site.daemon.address), **STUCK)
+    site.publish()
+    await_state(site.api, "blocked")
+    assert "--allow-loss" in stop("dry_run=true")["remark"]
+    assert not stop("")["stopped"]
+    assert stop("allow_loss=true")["stopped"]
+    eventually(lambda: site.losses() == [("shovel", 2)])

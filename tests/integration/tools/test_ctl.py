@@ -99,7 +99,7 @@ def test_bash_completes_commands_and_names_without_running_them(ctl, tmp_path):
 
 
 @pytest.mark.parametrize(("plugin", "code"), [("rabbitmq_management", 0), ("rabbitmq_federation", 0),
-                                              ("rabbitmq_auth_backend_ldap", 70)])
+                                              ("rabbitmq_auth_backend_amqp", 70)])
 def test_only_built_in_plugins_can_be_enabled_and_that_needs_no_broker(plugin, code, tmp_path, monkeypatch):
     monkeypatch.setenv("RABBITMQ_ENABLED_PLUGINS_FILE", str(tmp_path / "enabled_plugins"))
     assert subprocess.call(["rabbitmq-plugins", "enable", "--offline", plugin],

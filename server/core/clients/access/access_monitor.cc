@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "server/core/auth/ldap/directory.h"
 #include "server/core/auth/login_policy.h"
 #include "server/core/auth/scopes.h"
 #include "server/core/clients/connection.h"
@@ -30,6 +31,13 @@ ClientContext& AccessMonitor::client() {
 
 void AccessMonitor::load_rights(const std::string& vhost) {
   const Users& users = connection_.loop().part<Users>();
+  if (client().identity().ldap_user) {
+    // The directory may have said something new since the login.
+    note_directory();
+    Identity current = client().identity();
+    current.tags = tags_of(users, current);
+    client().set_identity(current);
+  }
   client().set_rights(rights_of(users, client().identity(), vhost, client().client_id()));
   rights_since_ = connection_.loop().now();
   if (client().identity().source == Identity::Source::kService)
@@ -45,9 +53,12 @@ void AccessMonitor::refresh() {
   // The limits of a user also apply to a login of that name by another back end.
   const config::UserDefinition* own = users.table->find_user(context.user());
   connections_of(loop).follow_user(connection_);
-  if (context.is_own_user()) {
+  const bool is_ldap_news = has_directory_changed();
+  if (connection_.is_open() && is_ldap_news) note_directory();
+  const bool has_own_permissions = users.has_own_permissions(context.identity());
+  if (has_own_permissions || is_ldap_news) {
     Identity current = context.identity();
-    current.tags = own == nullptr ? std::vector<std::string>() : own->tags;
+    current.tags = tags_of(users, current);
     context.set_identity(current);
   }
   context.set_channels_max(own == nullptr ? -1 : own->limits.max_channels);
@@ -70,7 +81,7 @@ void AccessMonitor::refresh() {
               }));
     return;
   }
-  if (context.is_own_user()) return renew_rights();
+  if (has_own_permissions || is_ldap_news) return renew_rights();
   follow_backend();
 }
 
@@ -79,7 +90,31 @@ void AccessMonitor::on_tick() {
   const std::int64_t expires_at_s = client().identity().expires_at_s;
   if (expires_at_s != 0 && connection_.loop().wall_ms() / 1000 >= expires_at_s)
     return connection_.force_close(login_ended_error("credential expired"));
+  if (has_directory_changed()) return refresh();
   if (!client().is_own_user()) follow_backend();
+}
+
+bool AccessMonitor::has_directory_changed() {
+  const std::shared_ptr<LdapUser>& user = client().identity().ldap_user;
+  if (!user) return false;
+  const LdapDirectory* directory = connection_.loop().part<Users>().directory.get();
+  if (directory == nullptr ||
+      (user->revision() == ldap_revision_ && directory->generation() == backend_generation_))
+    return false;
+  if (!user->end_reason().empty()) return true;
+  // A review of the consumers that is running would miss the change. After a reload, the rights
+  // stay until the groups that the new settings need have been read.
+  return running_recheck_.expired() &&
+         (!directory->rules().uses_groups() || user->is_frozen() ||
+          user->profile()->facts.contains({config::LdapLookup::Kind::kGroups}));
+}
+
+void AccessMonitor::note_directory() {
+  const std::shared_ptr<LdapUser>& user = client().identity().ldap_user;
+  if (!user) return;
+  ldap_revision_ = user->revision();
+  backend_generation_ =
+      backend_generation(connection_.loop().part<Users>(), Identity::Source::kLdap);
 }
 
 void AccessMonitor::follow_backend() {
@@ -88,7 +123,11 @@ void AccessMonitor::follow_backend() {
   const std::uint64_t generation = backend_generation(loop.part<Users>(), source);
   if (generation == 0) return;
   const bool has_changed = generation != backend_generation_;
-  if (source == Identity::Source::kToken) {
+  if (source == Identity::Source::kLdap) {
+    const Users& users = loop.part<Users>();
+    if (const auto& user = client().identity().ldap_user)
+      users.directory->follow(*users.services->ldap, user);
+  } else if (source == Identity::Source::kToken) {
     if (has_changed && token_) recheck_token(generation);
   } else if (has_changed || loop.now() - rights_since_ >= kRecheckIntervalMs) {
     backend_generation_ = generation;
@@ -171,7 +210,7 @@ void AccessMonitor::review_consumers() {
                       : ConsumedQueue{consumer.queue_name, topic->source, topic->routing_key});
   }
   if (queues.empty()) return;
-  if (dynamic_cast<const ServiceRights*>(client().rights()) == nullptr) {
+  if (!may_ask(client().rights())) {
     std::vector<std::string> unreadable;
     for (const ConsumedQueue& queue : queues) {
       if (!queue.is_readable(*client().rights())) unreadable.push_back(queue.name);

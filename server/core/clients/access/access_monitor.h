@@ -42,6 +42,9 @@ class AccessMonitor {
  private:
   ClientContext& client();
   void follow_backend();
+  // Whether the directory, or its settings, have said something new since note_directory().
+  bool has_directory_changed();
+  void note_directory();
   // Replaces the rights, and with them what the auth service has answered.
   void renew_rights();
   // A user can lose the tag administrator while the permissions stay the same.
@@ -60,6 +63,7 @@ class AccessMonitor {
   // Kept so that it can be checked against a new configuration. Null: no token was presented.
   std::shared_ptr<const std::string> token_;
   std::uint64_t backend_generation_ = 0;  // that has checked the token, or that the rights ask
+  std::uint64_t ldap_revision_ = 0;       // see LdapUser::revision()
   std::weak_ptr<Done> running_recheck_;   // expired unless recheck() is under way
 };
 

@@ -2,6 +2,7 @@
 
 #include "protocol/base/words.h"
 #include "protocol/sasl.h"
+#include "server/core/auth/ldap/directory.h"
 #include "server/core/clients/connection.h"
 
 namespace leveret::server {
@@ -26,6 +27,9 @@ std::string_view why_mechanism_is_refused(const Connection& connection,
 // Clients prefer EXTERNAL to their password, so it is offered only if it can succeed.
 bool certificate_may_log_in(const Users& users, const Peer& peer) {
   if (users.service && users.admits(Identity::Source::kService)) return true;
+  if (users.directory && users.admits(Identity::Source::kLdap) &&
+      users.directory->settings().query_account.kind != config::LdapAccount::Kind::kUser)
+    return true;
   return users.admits(Identity::Source::kOwn) &&
          (users.table->find_user(peer.tls->login_name) != nullptr ||
           (users.logs_in_by_subject && users.table->find_user(peer.tls->subject) != nullptr));

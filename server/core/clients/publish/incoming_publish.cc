@@ -170,7 +170,7 @@ ErrorResult IncomingPublish::read_properties(std::string_view raw, std::string_v
     // The user's tags may change without a change of the permissions.
     repeatable_ = false;
     const bool is_own_name = *properties.user_id == client.user();
-    if (!is_own_name && !client.may_impersonate()) {
+    if (!is_own_name && !client.may_use_user_id(*properties.user_id)) {
       return config::precondition_error("user_id property set to '" +
                                         std::string(*properties.user_id) +
                                         "' but authenticated user was '" + client.user() + "'");

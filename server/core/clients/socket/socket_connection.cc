@@ -517,7 +517,7 @@ bool SocketConnection::move_towards(std::uint16_t loop, bool repeat_request) {
   loop_->assert_home();
   if (loop == loop_->index() || moves_ >= kMovesMax || is_paused() || !is_idle()) return false;
   // A request that has waited for the auth service is no longer in the input, so it cannot repeat.
-  if (repeat_request && client().identity().source == Identity::Source::kService) return false;
+  if (repeat_request && may_ask(client().rights())) return false;
   hold_input(Pause::kMove);
   if (repeat_request) hold_input(Pause::kRepeat);
   move_to_ = loop;

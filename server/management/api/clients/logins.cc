@@ -14,6 +14,7 @@
 #include "protocol/base/base64.h"
 #include "protocol/base/crypto.h"
 #include "server/core/auth/login_policy.h"
+#include "server/core/auth/token_issuer.h"
 #include "server/runtime/http/local_client.h"
 #include "server/runtime/process/log_area.h"
 
@@ -34,9 +35,10 @@ std::string session_cookie(const HttpRequest& request) {
 }
 
 // Encrypts or decrypts. The broker keeps only another hash of the cookie, so it cannot read the
-// secret between two requests.
-std::string cipher_of_session(const std::string& cookie, std::string_view secret) {
-  return config::apply_cipher(sha256("secret of " + cookie), secret);
+// secrets between two requests.
+std::string cipher_of_session(const std::string& cookie, const std::string& nonce,
+                              std::string_view secrets) {
+  return config::apply_cipher(sha256(nonce + " secret of " + cookie), secrets);
 }
 
 // Returns a value that changes whenever an earlier successful login might now fail.
@@ -60,9 +62,22 @@ LoginResult log_in_request(const Users& users, const HttpRequest& request, Claim
 
 }  // namespace
 
+HttpLogins::Sealed::Sealed(const std::string& cookie, const Query& secrets)
+    : nonce(random_bytes(12)), bytes(cipher_of_session(cookie, nonce, encode_query(secrets))) {}
+
+Query HttpLogins::Sealed::open(const std::string& cookie) const {
+  return parse_query(cipher_of_session(cookie, nonce, bytes)).value_or(Query());
+}
+
+void HttpLogins::Session::plan_renewal(std::int64_t now_s) {
+  constexpr std::int64_t kAheadMaxS = 60;
+  if (!has_refresh_token || user.expires_at_s == 0 || renew_at_s != 0) return;
+  renew_at_s = user.expires_at_s - std::min(kAheadMaxS, (user.expires_at_s - now_s) / 2);
+}
+
 std::size_t HttpLogins::Session::bytes() const {
   constexpr std::size_t kFixedBytes = 1024;
-  std::size_t size = kFixedBytes + sealed_secret.size();
+  std::size_t size = kFixedBytes + secrets.bytes.size() + user.found_scopes.size();
   for (const std::string& scope : user.scopes) size += sizeof(std::string) + scope.size();
   return size;
 }
@@ -94,29 +109,48 @@ HttpLogins::Result HttpLogins::identify(const HttpRequest& request) {
   return check(request, {std::string(name), std::string(password)});
 }
 
-std::string HttpLogins::open_session(const HttpRequest& request, const Result& login) {
+std::string HttpLogins::open_session(const HttpRequest& request, const Result& login,
+                                     const SignOn::Grant& grant) {
   const std::int64_t lifetime_ms = node_.settings.get()->management.session_timeout_ms;
   const std::string cookie = cookie_prefix(request) + random_text(43);
-  Session session{login.user.value(),
-                  login.claim.user,
-                  cipher_of_session(cookie, login.claim.password.value_or("")),
-                  login.backend_state,
-                  node_.clock().now_ms(),
-                  (node_.clock().wall_ms() + lifetime_ms) / 1000};
-  if (session.user.expires_at_s != 0)
+  const Query secrets{{"password", login.claim.password.value_or("")},
+                      {"refresh_token", grant.refresh_token},
+                      {"id_token", grant.id_token},
+                      {"origin", grant.refresh_token.empty() ? "" : request.header("origin")}};
+  Session session{.user = login.user.value(),
+                  .claimed_name = login.claim.user,
+                  .secrets = Sealed(cookie, secrets),
+                  .backend_state = login.backend_state,
+                  .checked_at = node_.clock().now_ms(),
+                  .ends_at_s = (node_.clock().wall_ms() + lifetime_ms) / 1000,
+                  .has_signed_on = !grant.access_token.empty(),
+                  .has_refresh_token = !grant.refresh_token.empty()};
+  session.plan_renewal(now_s());
+  if (session.user.expires_at_s != 0 && !session.has_refresh_token)
     session.ends_at_s = std::min(session.ends_at_s, session.user.expires_at_s);
   const Lock lock(mutex_);
   make_room(session.bytes());
   bytes_ += session.bytes();
-  sessions_[sha256(cookie)] = std::move(session);
+  sessions_.emplace(sha256(cookie), std::move(session));
   const bool secure = request.peer.tls || request.header("origin").starts_with("https:");
   return cookie + "; Path=/; HttpOnly; SameSite=Strict" + (secure ? "; Secure" : "");
 }
 
-std::string HttpLogins::close_session(const HttpRequest& request) {
+HttpLogins::ClosedSession HttpLogins::close_session(const HttpRequest& request) {
+  const std::string cookie = session_cookie(request);
+  ClosedSession closed{cookie_prefix(request) + "; Path=/; Max-Age=0"};
   const Lock lock(mutex_);
-  end_session(sha256(session_cookie(request)));
-  return cookie_prefix(request) + "; Path=/; Max-Age=0";
+  if (const Session* session = find_session(cookie)) {
+    closed.has_signed_on = session->has_signed_on;
+    closed.id_token = value_or(session->secrets.open(cookie), "id_token");
+  }
+  end_session(sha256(cookie));
+  return closed;
+}
+
+HttpLogins::Session* HttpLogins::find_session(const std::string& cookie) {
+  const auto at = sessions_.find(sha256(cookie));
+  return at == sessions_.end() ? nullptr : &at->second;
 }
 
 void HttpLogins::end_session(const std::string& key) {
@@ -125,14 +159,14 @@ void HttpLogins::end_session(const std::string& key) {
 
 void HttpLogins::make_room(std::size_t bytes) {
   constexpr std::size_t kSessionBytesMax = std::size_t{16} << 20;
-  const std::int64_t now_s = node_.clock().wall_ms() / 1000;
+  const std::int64_t now = now_s();
   while (!sessions_.empty() && bytes_ + bytes > kSessionBytesMax) {
     std::unordered_map<std::string_view, std::size_t> of_user;
     for (const auto& [key, session] : sessions_) of_user[session.user.name] += session.bytes();
     // Expired sessions go first, then those of the user who has most. So one user who logs in again
     // and again cannot end the sessions of others.
     const auto urgency = [&](const Session& session) {
-      return std::tuple(session.ends_at_s <= now_s, of_user.at(session.user.name),
+      return std::tuple(session.ends_at_s <= now, of_user.at(session.user.name),
                         -session.ends_at_s);
     };
     const auto first = std::max_element(
@@ -142,51 +176,121 @@ void HttpLogins::make_room(std::size_t bytes) {
   }
 }
 
+// A provider may accept each refresh token only once, so only one request of a session asks it.
+std::string HttpLogins::renew_token(const Users& users, const std::string& cookie) {
+  constexpr std::int64_t kRetryS = 2;
+  constexpr const char* kNoAnswer = "the identity provider does not answer";
+  SignOn* sign_on = users.issuer ? users.issuer->sign_on() : nullptr;
+  Lock lock(mutex_);
+  Session* session = find_session(cookie);
+  const auto has_expired = [&] { return session->user.expires_at_s <= now_s(); };
+  if (session != nullptr && session->is_renewing && has_expired()) {
+    const WaitLimit::Place place(renewal_waiters_, session->user.name);
+    for (; session != nullptr && session->is_renewing; session = find_session(cookie))
+      renewed_.wait(lock.native());
+  }
+  if (session == nullptr || sign_on == nullptr || session->is_renewing ||
+      session->renew_at_s == 0 || session->ends_at_s <= now_s())
+    return "";
+  if (now_s() < session->renew_at_s) return has_expired() ? kNoAnswer : "";
+
+  session->is_renewing = true;
+  Query secrets = session->secrets.open(cookie);
+  lock.unlock();
+  const SignOn::Grant grant =
+      sign_on->renew(value_or(secrets, "refresh_token"), value_or(secrets, "origin"));
+  lock.lock();
+  renewed_.notify_all();
+  session = find_session(cookie);
+  if (session == nullptr) return "";
+  session->is_renewing = false;
+  session->renew_at_s = grant.is_unanswered ? now_s() + kRetryS : 0;
+  if (!grant.error.empty()) {
+    log_of(LogArea::kAuth)
+        .warn("the token of user '{}' was not renewed: {}", session->user.name, grant.error);
+    session->has_refresh_token = grant.is_unanswered;
+    return grant.is_unanswered && has_expired() ? kNoAnswer : "";
+  }
+  for (const auto& [name, token] : {std::pair{"password", grant.access_token},
+                                    {"refresh_token", grant.refresh_token},
+                                    {"id_token", grant.id_token}}) {
+    if (!token.empty()) secrets.find(name)->second = token;
+  }
+  bytes_ -= session->bytes();
+  session->secrets = Sealed(cookie, secrets);
+  bytes_ += session->bytes();
+  // This makes the request check the new token.
+  session->backend_state.clear();
+  return "";
+}
+
 HttpLogins::Result HttpLogins::resume_session(const HttpRequest& request) {
   const auto users = node_.users.get();
   const std::string cookie = session_cookie(request);
-  const std::string key = sha256(cookie);
+  try {
+    if (const std::string busy = renew_token(*users, cookie); !busy.empty())
+      return {.delay_ms = kBusyDelayMs, .busy = busy};
+  } catch (const LoginBusy& busy) {
+    return {.delay_ms = kBusyDelayMs, .busy = busy.what()};
+  }
   Lock lock(mutex_);
-  auto at = sessions_.find(key);
-  if (at == sessions_.end()) return {};
-  Identity user = at->second.user;
-  if (at->second.ends_at_s <= node_.clock().wall_ms() / 1000 ||
+  const Session* session = find_session(cookie);
+  if (session == nullptr) return {};
+  Identity user = session->user;
+  if (session->ends_at_s <= now_s() ||
       (user.source != Identity::Source::kToken && !node_.settings.get()->management.basic_auth) ||
       !why_login_ended(*users, user, request.peer.is_loopback).empty()) {
-    end_session(key);
+    end_session(sha256(cookie));
     return {};
   }
-  const std::string state = backend_state_of(*users, user);
-  const MonotonicMs now = node_.clock().now_ms();
-  if (state == at->second.backend_state && now - at->second.checked_at < kRecheckIntervalMs) {
-    if (user.source == Identity::Source::kOwn) user.tags = users->table->find_user(user.name)->tags;
+  // The directory has a cache of its own.
+  if (user.source != Identity::Source::kLdap &&
+      backend_state_of(*users, user) == session->backend_state &&
+      node_.clock().now_ms() - session->checked_at < kRecheckIntervalMs &&
+      (user.expires_at_s == 0 || user.expires_at_s > now_s())) {
+    user.tags = tags_of(*users, user);
     return {std::move(user)};
   }
-
-  Claim claim{at->second.claimed_name, cipher_of_session(cookie, at->second.sealed_secret)};
+  const Session before = *session;
   lock.unlock();
-  const LoginResult login = log_in_request(*users, request, std::move(claim));
+  return recheck_session(*users, request, before);
+}
+
+HttpLogins::Result HttpLogins::recheck_session(const Users& users, const HttpRequest& request,
+                                               const Session& session) {
+  const std::string cookie = session_cookie(request);
+  const Identity& user = session.user;
+  const MonotonicMs began_at = node_.clock().now_ms();
+  const LoginResult login = log_in_request(
+      users, request, {session.claimed_name, value_or(session.secrets.open(cookie), "password")});
   if (login.busy) return {.delay_ms = kBusyDelayMs, .busy = login.reason};
   if (login.is_unanswered && user.source == Identity::Source::kService)
     return {.delay_ms = kBusyDelayMs, .busy = "the auth service does not answer"};
+  if (login.is_unanswered && user.source == Identity::Source::kLdap)
+    return {.delay_ms = kBusyDelayMs, .busy = "the LDAP directory does not answer"};
   const bool is_valid =
       login.identity && login.identity->name == user.name && login.identity->source == user.source;
+  const Lock lock(mutex_);
+  Session* current = find_session(cookie);
+  if (current == nullptr) return {};
+  if (current->secrets.nonce != session.secrets.nonce || current->is_renewing) {
+    if (is_valid) return {login.identity};
+    return {.delay_ms = kBusyDelayMs, .busy = "its token is being renewed"};
+  }
   if (!is_valid) {
     log_of(LogArea::kAuth)
         .warn("the management UI session of user '{}' has ended: {}", user.name,
               login.identity ? "its credential now names another user" : login.reason);
+    end_session(sha256(cookie));
+    return {};
   }
-  lock.lock();
-  if (!is_valid) end_session(key);
-  at = sessions_.find(key);
-  if (at == sessions_.end()) return {};
-  Session& session = at->second;
-  bytes_ -= session.bytes();
-  session.user = *login.identity;
-  session.backend_state = state;
-  session.checked_at = now;
-  bytes_ += session.bytes();
-  return {session.user};
+  bytes_ -= current->bytes();
+  current->user = *login.identity;
+  current->backend_state = backend_state_of(users, user);
+  current->checked_at = began_at;
+  current->plan_renewal(now_s());
+  bytes_ += current->bytes();
+  return {current->user};
 }
 
 }  // namespace leveret::server

@@ -22,6 +22,7 @@
 #include "server/management/api/definitions/catalog_calls.h"
 #include "server/management/api/definitions/import.h"
 #include "server/management/api/definitions/limits.h"
+#include "server/management/api/definitions/link_makers.h"
 #include "server/management/api/endpoints.h"
 #include "server/management/statistics/batches.h"
 #include "server/runtime/json/yaml_export.h"
@@ -44,9 +45,9 @@ void export_catalog(JsonWriter& out, const Call& call) {
     });
   };
   config::Definitions all = config::definitions_of(catalog);
+  const bool with_passwords = call.strict_flag_or("password_hashes", true);
   if (!call.part("vhost")) {
     const auto write = [&](const auto& it) { write_fields(out, it); };
-    const bool with_passwords = call.strict_flag_or("password_hashes", true);
     std::erase_if(all.parameters, [](const auto& it) { return !it.vhost.empty(); });
     out.objects("users", all.users, [&](const auto& it) { write_fields(out, it, with_passwords); })
         .objects("vhosts", all.vhosts, write)
@@ -57,7 +58,9 @@ void export_catalog(JsonWriter& out, const Call& call) {
   // Export each maker's current tags, so that a restore does not give the shovel of a former
   // administrator its old permissions back.
   std::vector<config::ParameterDefinition> parameters = all_parameters(catalog);
-  for (auto& parameter : parameters) parameter = with_present_tags(parameter, catalog.users);
+  for (auto& parameter : parameters)
+    parameter = with_visible_passwords(call, with_present_tags(parameter, catalog.users),
+                                       /*masks_all=*/!with_passwords);
   in_vhosts("parameters", parameters);
   in_vhosts("policies", all.policies);
 }
@@ -253,8 +256,8 @@ HttpResponse import_definitions(Call& call) {
   Import plan(uploaded_definitions(call.request), call.part("vhost"),
               {*registry.declared(), call.node.registry.file(),
                std::string(call.node.settings.get()->auth.password_hashing),
-               call.user.source == Identity::Source::kOwn ? call.user.name : "", read_parameter,
-               !call.node.settings.get()->default_queue_type.empty()});
+               call.node.users.get()->has_own_permissions(call.user) ? call.user.name : "",
+               read_parameter, !call.node.settings.get()->default_queue_type.empty()});
   const bool dry_run = call.strict_flag_or("dry_run", false);
   config::Catalog before;
   config::Catalog wanted;

@@ -9,6 +9,7 @@
 #include "config/model/federation_settings.h"
 #include "config/model/links_stopped.h"
 #include "server/management/api/definitions/catalog_calls.h"
+#include "server/management/api/definitions/link_makers.h"
 #include "server/management/api/endpoints.h"
 
 namespace leveret::server {
@@ -23,6 +24,8 @@ void write_federation_link(JsonWriter& out, const Call& call, const FederationLi
   out.field("timestamp", fmt::format("{:%F %T}", fmt::gmtime(link.since_ms / 1000)));
   if (link.is_queue) out.field("consumer_tag", link.consumer_tag);
   if (!link.local_connection.empty()) out.field("local_connection", link.local_connection);
+  if (!link.maker.empty())
+    out.field("maker", link.maker).field("maker_backend", link.maker_backend);
   if (!link.error.empty()) out.field("error", link.error);
   if (!link.blocked.empty()) out.field("blocked", link.blocked);
   out.field("forwarded", link.forwarded).field("pending", link.pending);
@@ -55,6 +58,7 @@ void write_upstream(JsonWriter& out, const Call& call,
   out.field("vhost", parameter.vhost).field("name", parameter.name).field("uri", uris);
   out.field("exchange", upstream.exchange).field("queue", upstream.queue);
   out.field("max_hops", upstream.max_hops).field("prefetch_count", upstream.prefetch);
+  write_maker(out, parameter);
   write_origin(out, call, &config::Catalog::parameters, parameter);
 }
 

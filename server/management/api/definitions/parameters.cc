@@ -7,6 +7,7 @@
 #include "server/links/transfer/maker.h"
 #include "server/management/api/definitions/catalog_calls.h"
 #include "server/management/api/definitions/federation.h"
+#include "server/management/api/definitions/link_makers.h"
 #include "server/management/api/endpoints.h"
 
 // Parameters of vhosts and global ones, and the state of the shovels among them.
@@ -35,42 +36,28 @@ HttpResponse list_parameters(Call& call) {
       continue;
     // URIs have passwords, which are not for those who only watch.
     if (!global && !call.has(Role::kAdministrator) && !call.may_enter(it.vhost)) continue;
-    list.add([global, shown = without_maker(it)](JsonWriter& out) {
+    list.add([global, shown = with_visible_passwords(call, without_maker(it))](JsonWriter& out) {
       write_fields(global ? out : out.field("vhost", shown.vhost), shown);
     });
   }
   return list.answer(call.parts.contains("name"));
 }
 
-void check_local_vhosts(const Call& call, const std::vector<Url>& uris) {
+void check_local_vhosts(Call& call, const std::vector<Url>& uris) {
   for (const Url& uri : uris) {
     const std::string vhost = config::vhost_of(uri);
     if (uri.host.empty() && call.catalog->vhosts.get({vhost}) == nullptr)
       throw std::invalid_argument("vhost '" + vhost + "' not found");
+    // This reads the facts about that vhost, which are stored with the maker.
+    if (uri.host.empty() && call.user.ldap_user) call.may_enter(vhost);
   }
 }
 
-void check_upstream(const Call& call, const config::UpstreamSettings& upstream) {
+void check_upstream(Call& call, const config::UpstreamSettings& upstream) {
   check_local_vhosts(call, upstream.uris);
   if (upstream.trust_user_id && !call.has(Role::kAdministrator) &&
       !call.user.has_tag("impersonator"))
     throw std::invalid_argument("trust-user-id needs the tag impersonator or administrator");
-}
-
-// Tells the user at once about what would keep the shovel from starting. The running shovel
-// repeats the check of the permissions.
-void check_shovel(const Call& call, const ParameterDefinition& parameter) {
-  const config::ShovelSettings shovel = config::read_shovel(parameter);
-  config::check_new_shovel(shovel);
-  check_local_vhosts(call, shovel.source.uris);
-  check_local_vhosts(call, shovel.destination.uris);
-  try {
-    ShovelRights(parameter, *call.node.users.get()).check(shovel);
-  } catch (const ShovelNotAllowed& refusal) {
-    throw ApiError::not_authorised(refusal.what());
-  } catch (const AuthUnavailable& outage) {
-    throw ApiError::unavailable(outage.what());
-  }
 }
 
 ParameterDefinition parameter_from_body(Call& call, const Catalog& catalog,
@@ -81,12 +68,29 @@ ParameterDefinition parameter_from_body(Call& call, const Catalog& catalog,
   return with_maker(parameter, call.user, call.request.peer);
 }
 
+// Tells the user at once about what would keep the shovel from starting. The running shovel
+// repeats the check of the permissions.
+void check_shovel(Call& call, const config::CatalogKey& key) {
+  const config::ShovelSettings shovel =
+      config::read_shovel(parameter_from_body(call, *call.catalog, key));
+  config::check_new_shovel(shovel);
+  check_local_vhosts(call, shovel.source.uris);
+  check_local_vhosts(call, shovel.destination.uris);
+  try {
+    ShovelRights(parameter_from_body(call, *call.catalog, key), *call.node.users.get())
+        .check(shovel);
+  } catch (const ShovelNotAllowed& refusal) {
+    throw ApiError::not_authorised(refusal.what());
+  } catch (const AuthUnavailable& outage) {
+    throw ApiError::unavailable(outage.what());
+  }
+}
+
 HttpResponse put_parameter(Call& call) {
   const config::CatalogKey key = parameter_key(call);
   call.body().require("value");
   // The check may ask the auth service, so it runs before the registry is locked.
-  if (key[1] == ParameterDefinition::kShovel)
-    check_shovel(call, parameter_from_body(call, *call.catalog, key));
+  if (key[1] == ParameterDefinition::kShovel) check_shovel(call, key);
   if (key[1] == ParameterDefinition::kUpstream)
     check_upstream(call, config::read_upstream(parameter_from_body(call, *call.catalog, key)));
   return put_in_catalog(call, [&](Catalog& catalog) {
@@ -149,10 +153,12 @@ void write_shovel(JsonWriter& out, const Call& call, const Shovel& shovel) {
   out.field("blocked_status", progress.blocked ? "blocked" : "running");
   if (progress.remaining >= 0) out.field("remaining", progress.remaining.load());
   if (const auto offset = shovel.next_offset()) out.field("next_offset", *offset);
+  write_maker(out, shovel.definition());
   write_origin(out, call, &Catalog::parameters, shovel.definition());
 }
 
 HttpResponse list_shovels(Call& call) {
+  if (!sees_links(call)) throw ApiError::not_authorised("Not monitor user");
   Listing list(call);
   for (const auto& shovel : call.management.shovels.list()) {
     const ParameterDefinition& it = shovel->definition();
@@ -188,8 +194,8 @@ Endpoints parameter_endpoints() {
       {"DELETE", "global-parameters/:name", kAdministrator, delete_parameter},
       {"GET", "cluster-name", kManagement, get_cluster_name},
       {"PUT", "cluster-name", kAdministrator, put_cluster_name},
-      {"GET", "shovels/:vhost?", kMonitoring, list_shovels},
-      {"GET", "shovels/vhost/:vhost/:name", kMonitoring, list_shovels},
+      {"GET", "shovels/:vhost?", kManagement, list_shovels},
+      {"GET", "shovels/vhost/:vhost/:name", kManagement, list_shovels},
       {"DELETE", "shovels/vhost/:vhost/:name", kPolicymaker, delete_parameter},
       {"DELETE", "shovels/vhost/:vhost/:name/restart", kPolicymaker, restart_shovel},
       {"POST", "shovels/vhost/:vhost/:name/stop", kPolicymaker, stop_shovel},

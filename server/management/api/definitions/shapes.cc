@@ -8,6 +8,7 @@
 #include <map>
 
 #include "config/model/federation_settings.h"
+#include "config/model/link_passwords.h"
 #include "config/model/password.h"
 #include "config/model/pattern.h"
 #include "config/model/policy.h"
@@ -308,8 +309,16 @@ config::ParameterDefinition read_parameter(const config::Catalog& catalog,
                                            const config::CatalogKey& key, const JsonFields& json) {
   config::ParameterDefinition parameter{key[0], key[1], key[2],
                                         known_or_new(catalog.parameters, key).value};
-  const std::string given =
-      protocol::FieldTableBuilder().value("value", json.require("value")).take();
+  std::string given = protocol::FieldTableBuilder().value("value", json.require("value")).take();
+  if (parameter.configures_links()) {
+    const auto restored = config::restore_passwords(FieldTable(given), FieldTable(parameter.value));
+    if (!restored) {
+      validation_failed(
+          fmt::format("a URI has the placeholder {} for its password; put the real password in",
+                      config::kMaskedPassword));
+    }
+    given = *restored;
+  }
   // A parameter that does not change keeps its maker.
   if (table_as_json(without_maker(parameter).value) != table_as_json(given)) {
     parameter.value = given;

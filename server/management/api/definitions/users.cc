@@ -6,8 +6,10 @@
 
 #include "server/core/clients/connection.h"
 #include "server/management/api/clients/connections.h"
+#include "server/management/api/clients/explained_login.h"
 #include "server/management/api/definitions/catalog_calls.h"
 #include "server/management/api/definitions/generated_passwords.h"
+#include "server/management/api/definitions/link_makers.h"
 #include "server/management/api/endpoints.h"
 
 // Users, their limits and their permissions.
@@ -184,6 +186,8 @@ Endpoints user_endpoints() {
       {"POST", "users/generate-passwords", kAdmin, generate_passwords},
       read_only({"POST", "users/:user/may", kAdmin, try_permission}),
       read_only({"POST", "users/:user/authenticate", kAdmin, authenticate_user}),
+      read_only({"POST", "users/:user/explain-login", kAdmin, explain_login}),
+      {"POST", "users/:user/stop-links", kAdmin, stop_links_of_maker},
       {"GET", "user-limits/:user?", kAdmin,
        [](Call& call) { return list_limits(call, call.catalog->users, "user"); }},
       {"PUT", "user-limits/:user/:limit", kAdmin, change_user_limit},

@@ -60,7 +60,7 @@ HttpResponse list_vhosts(Call& call) {
 HttpResponse make_vhost(Call& call) {
   return put_in_catalog(call, [&](Catalog& catalog) {
     const bool is_new = catalog.vhosts.put(read_vhost(catalog, call["name"], call.body()));
-    if (is_new && call.user.source == Identity::Source::kOwn)
+    if (is_new && call.node.users.get()->has_own_permissions(call.user))
       catalog.permissions.put({call.user.name, call["name"], ".*", ".*", ".*"});
     return is_new;
   });

@@ -49,12 +49,15 @@ Tail::Filter read_tail_filter(Call& call) {
   }
   Tail::Filter filter{call.exchange("name")};
   // An event loop cannot wait for the auth service.
-  const bool asks_service = call.user.source == Identity::Source::kService;
-  if (!asks_service) filter.rights = rights_of(*call.node.users.get(), call.user, call["vhost"]);
+  const auto rights = rights_of(*call.node.users.get(), call.user, call["vhost"]);
+  const bool asks_service = call.user.source == Identity::Source::kService ||
+                            (may_ask(rights.get()) && rights->has_topic_permissions());
+  if (!may_ask(rights.get())) filter.rights = rights;
   if (!call.body().has("rule")) return filter;
   if (asks_service && is_topic_exchange_of_path(call)) {
     throw std::invalid_argument(
-        "a user of the auth service can tail a topic exchange only without a rule");
+        "a user of the auth service or of LDAP topic queries can tail a topic exchange only "
+        "without a rule");
   }
   std::string error;
   auto rule = config::rule::parse(call.body().text("rule"), &error);

@@ -49,12 +49,14 @@ void write_access(JsonWriter& out, const config::Settings& settings) {
   out.field("loopback_users", settings.loopback_users).object("auth", [&] {
     out.field("password_hashing", settings.auth.password_hashing)
         .field("http", settings.auth.http.has_value())
-        .field("oauth2", settings.auth.oauth2.has_value());
+        .field("oauth2", settings.auth.oauth2.has_value())
+        .field("ldap", settings.auth.ldap.has_value());
   });
   if (!settings.tls) return;
   out.object("tls", [&] {
     out.field("certificate", settings.tls->certificates.front().file)
         .field("ca", settings.tls->ca_file)
+        .field("crl", settings.tls->crl_files)
         .field("min_version", settings.tls->only_1_3 ? "1.3" : "1.2");
     out.field("client_certificates",
               std::array{"none", "optional",

@@ -161,12 +161,15 @@ HttpResponse check_certificates(Call& call) {
     throw std::invalid_argument("expected a number, and days, weeks, months or years");
   const std::int64_t then =
       call.node.clock().wall_ms() / 1000 + *count * days.at(call["unit"]) * 86400;
-  std::map<std::string, std::int64_t> ending = *call.node.certificate_expiries.get();
-  std::erase_if(ending, [then](const auto& entry) { return entry.second > then; });
+  auto ending = call.node.certificates.get()->expiries;
+  std::erase_if(ending, [then](const auto& entry) { return entry.second.at_s > then; });
   if (ending.empty()) return health_response(nullptr);
   return health_response("Certificates expiring", [&](JsonWriter& out) {
     out.objects("expired", ending, [&](const auto& it) {
-      out.field("node", call.node.name).field("certfile", it.first).field("expires_at", it.second);
+      out.field("node", call.node.name)
+          .field("certfile", it.first)
+          .field("expires_at", it.second.at_s);
+      out.field("subject", it.second.subject);
     });
   });
 }

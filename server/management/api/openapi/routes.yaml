@@ -296,9 +296,18 @@ Users and permissions:
   POST /api/login:
     summary: Open a browser session
     description: The management UI uses this. Programs send the `Authorization` header with each request instead.
-    form: {username: string, password: string}
+    form:
+      username: string
+      password: string
+      code: string The authorization code of a single sign-on, instead of a name and a password.
+      code_verifier: string
+      redirect_uri: string
+      error: string The error that the provider has returned instead of a code. It is logged.
     200: Identity The response sets the session cookie.
-  DELETE /api/login: {summary: Close a browser session, 204: empty}
+  DELETE /api/login:
+    summary: Close a browser session
+    200: SignOff The browser should go on to the identity provider.
+    204: empty
   GET /api/users: {summary: List users, with: explain, 200: User*}
   GET /api/users/without-permissions: {summary: List the users who have no permissions in any vhost, 200: User*}
   GET /api/users/{user}: {summary: Show a user, with: explain, 200: User}
@@ -322,6 +331,19 @@ Users and permissions:
       replace: boolean=false Gives an existing user a new password, instead of refusing it.
     200: GeneratedPasswords
   POST /api/users/{user}/authenticate: {summary: Test a password, body: {password: string!}, 200: PasswordCheck}
+  POST /api/users/{user}/explain-login:
+    summary: Explain a login
+    description: It tries the back ends in order, without the LDAP cache.
+    body:
+      password: string Without it, the user is only looked up.
+    200: ExplainedLogin
+  POST /api/users/{user}/stop-links:
+    summary: Stop all shovels and federation links that a user has saved
+    description: A link runs again after another user has saved it.
+    query:
+      dry_run: boolean=false Only lists the links.
+      allow_loss: boolean=false Also stops a shovel whose backlog on another broker is then dropped.
+    200: LinksOfMaker
   POST /api/users/{user}/may:
     summary: Test a permission of one of the broker's own users
     body: {access: configure|write|read!, name: string! A queue or an exchange., vhost: string=/, routing_key: string}
@@ -402,7 +424,11 @@ Parameters, shovels and federation:
   GET /api/global-parameters/{name}: {summary: Show a global parameter, 200: GlobalParameter}
   PUT /api/global-parameters/{name}: {<<: *put, summary: Set a global parameter, body: {value: any!}}
   DELETE /api/global-parameters/{name}: {summary: Delete a global parameter, 204: empty}
-  GET /api/shovels: {summary: List the states of all shovels, with: explain, 200: Shovel*}
+  GET /api/shovels:
+    summary: List the states of all shovels
+    description: The routes that show shovels need the tag `policymaker` or `monitoring`.
+    with: explain
+    200: Shovel*
   GET /api/shovels/{vhost}: {summary: List the states of the shovels of a vhost, with: explain, 200: Shovel*}
   GET /api/shovels/vhost/{vhost}/{name}: {summary: Show the state of a shovel, 200: Shovel}
   DELETE /api/shovels/vhost/{vhost}/{name}: {summary: Delete a shovel, 204: empty}
@@ -430,7 +456,7 @@ Definitions and backups:
       byte arrays or decimals, so an argument of such a type is exported as text or as a number. After an import, a client has to
       declare a headers binding on such an argument again.
     query:
-      password_hashes: boolean=true With `false`, users have no `password_hash` and no `hashing_algorithm`.
+      password_hashes: boolean=true With `false`, users have no `password_hash` and no `hashing_algorithm`, and URIs have masked passwords.
       download: string A file name for the header `Content-Disposition`.
     200: Definitions
   GET /api/definitions/{vhost}: {<<: *export, summary: Export one vhost without users and permissions}

@@ -555,7 +555,17 @@ Consumer:
 # Users, vhosts and policies
 
 Identity: {name: string, tags: "string[]", is_internal_user: boolean}
-SignOn: {address: string The URL of the identity provider's login page., code_verifier: string, state: string}
+SignOn:
+  address: string The URL of the identity provider's login page.
+  code_verifier: string
+  state: string
+  redirect_path: string The redirect URI, below the address of the management UI.
+  session_timeout_ms: integer
+  portal: string The URL at which the sign-on begins, instead of `address`.
+  unavailable: boolean The provider's OpenID configuration cannot be read.
+SignOff:
+  address: string The URL of the identity provider's logout page.
+  returns: boolean Whether the browser adds `post_logout_redirect_uri`.
 Limits: integer{} Limits by name, such as `max-connections`.
 UserLimits: {user: string, value: Limits}
 VhostLimits: {vhost: string, value: Limits}
@@ -572,6 +582,24 @@ Permission: {vhost: string, user: string, configure: string, write: string, read
 TopicPermission: {vhost: string, user: string, exchange: string, write: string, read: string, declared_in: *declared}
 GeneratedPasswords: {users: [{name: string, password: string}]}
 PasswordCheck: {authenticated: boolean}
+ExplainedLogin:
+  accepted: boolean
+  password_checked: boolean
+  reason: string Why the login is refused.
+  dn: string
+  groups: string[]
+  failed_searches: string[] The DNs that do not exist, or in which a search has failed.
+  name: string
+  backend: internal|oauth2|http|ldap
+  tags: string[]
+  scopes: string[] Those of a token.
+  permissions:
+    - vhost: string
+      source: string The user, the group or the queries that give this permission.
+      configure: string A regular expression. For queries, it is `all`, `none` or `by name`.
+      write: string
+      read: string
+      topics: string
 PermissionCheck:
   allowed: boolean
   pattern: string The user's pattern for this kind of access.
@@ -640,6 +668,8 @@ Shovel:
     timestamp: string When the state last changed, in UTC.
     forwarded: integer
     pending: integer Messages that the destination has not confirmed yet.
+    maker: &maker string The user who has saved the link.
+    maker_backend: &backend internal|oauth2|http|ldap
   type: Placeholder
   state: string For example, `starting`, `running` or `stopped`.
   reason: string Why the shovel is not running.
@@ -674,7 +704,18 @@ FederationLink:
   error: string Why the link is not running.
   blocked: string Why the link cannot forward messages.
   rate: number Messages per second.
+LinksOfMaker:
+  links:
+    - maker: *maker
+      maker_backend: *backend
+      vhost: string
+      component: string
+      name: string
+      stopped: boolean
+      remark: string Why the link is not stopped, or what a stop deletes.
 Upstream:
+  maker: *maker
+  maker_backend: *backend
   vhost: string
   name: string
   uri: string The URIs, separated by spaces.
@@ -775,7 +816,7 @@ Health:
   reason: string Why the check failed.
   alarms: [{node: string, resource: memory|disk}]
   nodes: string[] The voting nodes that are not up to date.
-  expired: [{node: string, certfile: string, expires_at: integer In seconds since 1970.}]
+  expired: [{node: string, certfile: string, subject: string, expires_at: integer In seconds since 1970.}]
   queues: [{vhost: string, name: string, problem: string, corrupt: boolean Whether stored messages were unreadable.}]
   missing: any The port or protocol that has no listener.
   port: integer

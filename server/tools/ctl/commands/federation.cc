@@ -14,8 +14,11 @@ void list_federation_links(const Invocation& call) {
                             ? "exchange upstream_exchange queue upstream_queue type vhost upstream "
                               "id status local_connection uri last_changed=timestamp error"
                             : "vhost type name upstream status forwarded id error";
+  Columns shown = split_words(columns, " ");
+  if (call.is_interactive() || (call.wants_json() && !call.as_rabbitmq_tool))
+    shown.insert(shown.end() - 1, "maker");
   print_table(
-      call, split_words(columns, " "),
+      call, shown,
       call.list(call.has("only-down") ? "federation-links/state/down" : "federation-links"));
 }
 

@@ -68,6 +68,17 @@ void require_listener(const Invocation& call, const std::string& path, const std
                                             found.substr(1, found.size() - 2)));
 }
 
+void require_valid_certificates(const Invocation& call, const std::string& path) {
+  const JsonFields result =
+      health_check_result(call, path + "/" + percent_encode(call.option("within", "4")) + "/" +
+                                    percent_encode(call.option("unit", "weeks")));
+  if (result.text("status") == "ok") return;
+  std::string text = result.text("reason");
+  for (const JsonFields& it : result.objects("expired"))
+    text += "\n" + printable(it.text("certfile") + " " + it.text_or("subject"));
+  throw Failure(EX_UNAVAILABLE, text);
+}
+
 void check_node_can_stop(const Invocation& call) {
   if (!Membership(call).is_spare())
     throw Failure(EX_UNAVAILABLE, call.fill("Without node {n}, no majority is up to date"));
@@ -85,8 +96,7 @@ void run_health_check(const config::HealthCheck& check, const Invocation& call) 
   } else if (check.test == kPort || check.test == kProtocol) {
     require_listener(call, path, check.test == kPort ? "port" : "protocol");
   } else if (check.test == kCertificates) {
-    call.get(path + "/" + percent_encode(call.option("within", "4")) + "/" +
-             percent_encode(call.option("unit", "weeks")));
+    require_valid_certificates(call, path);
   } else if (check.test == kMembership && !call.has("url")) {
     if (!Membership(call).serves)
       throw Failure(EX_UNAVAILABLE, "This node does not serve clients; see `cluster status`.");

@@ -1,51 +1,20 @@
+#include <algorithm>
 #include <utility>
 
+#include "config/model/link_passwords.h"
 #include "config/model/link_sections.h"
-#include "protocol/base/url.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
+#include "server/tools/ctl/errors.h"
 #include "server/tools/ctl/table.h"
 
 namespace leveret::ctl {
 namespace {
 
-// Hides the login password of a URI, and the password of its TLS key.
-std::string masked_uri(Url uri) {
-  constexpr const char* kMask = "REDACTED";
-  for (auto& [key, value] : uri.query) {
-    if (key == "password") value = kMask;
-  }
-  std::string text = uri.scheme + "://";
-  if (uri.user)
-    text += percent_encode(*uri.user) + (uri.password.empty() ? "@" : fmt::format(":{}@", kMask));
-  return text + uri.authority() + uri.path +
-         (uri.query.empty() ? "" : "?" + encode_query(uri.query));
-}
-
-void write_masked(JsonWriter& out, const protocol::FieldValue& value) {
-  if (const auto table = value.table()) {
-    out.object([&] {
-      for (const auto& entry : *table) {
-        JsonWriter inner;
-        write_masked(inner, entry.value);
-        out.field(entry.name, JsonWriter::Raw{inner.take()});
-      }
-    });
-  } else if (const auto items = value.array()) {
-    out.array([&] {
-      for (const protocol::FieldValue& item : *items) write_masked(out, item);
-    });
-  } else if (const auto uri = parse_url(value.string().value_or(""));
-             uri && (!uri->password.empty() || uri->query.contains("password"))) {
-    out.value(masked_uri(*uri));
-  } else {
-    out.value(value);
-  }
-}
-
 JsonFields with_masked_passwords(const JsonFields& row) {
   JsonWriter out;
-  write_masked(out, {'F', row.all().bytes()});
+  const std::string masked = config::mask_passwords(row.all());
+  out.value(protocol::FieldTable(masked));
   return JsonFields::parse(out.take());
 }
 
@@ -60,12 +29,32 @@ void list_link_parameters(const Invocation& call) {
   print_table(call, {"component", "name", "value"}, rows);
 }
 
+void list_shovel_states(const Invocation& call) {
+  Columns columns{"vhost", "name", "state", "src_uri", "dest_uri", "forwarded", "reason"};
+  // Scripts read the reason as the rest of the line.
+  if (call.is_interactive() || call.wants_json()) columns.insert(columns.end() - 1, "maker");
+  print_table(call, columns, call.list("shovels"));
+}
+
+void stop_links_of_user(const Invocation& call) {
+  const bool dry_run = call.has("dry-run");
+  const std::string path = "users/{1}/stop-links" + fmt::format("?dry_run={}&allow_loss={}",
+                                                                dry_run, call.has("allow-loss"));
+  const Rows links = post_json(call, path, [](JsonWriter&) {}).objects("links");
+  print_table(call, {"vhost", "component", "name", "backend=maker_backend", "stopped", "remark"},
+              links);
+  if (links.empty()) print_err("{}\n", call.fill(R"(User "{1}" has saved no shovel or upstream.)"));
+  if (!dry_run &&
+      !std::ranges::all_of(links, [](const JsonFields& it) { return it.flag("stopped"); }))
+    throw Failure(EX_SOFTWARE, "Some links still run. The column `remark` says why.");
+}
+
 void stop_shovel_and_wait(const Invocation& call) {
   constexpr const char* kPath = "shovels/vhost/{v}/{1}";
   call.ask("POST", "shovels/vhost/{v}/{1}/stop");
   wait_with_progress(call, "Waiting for the shovel to forward its messages", [&] {
     const server::HttpResponse response = call.send("GET", kPath);
-    // A policymaker may stop a shovel, but needs the tag monitoring to read its state.
+    // Up to release 0.4.0, a policymaker needs the tag monitoring to read the state.
     if (response.status == 401) return true;
     call.require_success(response, kPath);
     return JsonFields::parse(response.body).text("state") == "stopped";
@@ -78,10 +67,20 @@ CommandGroup parameter_commands() {
   std::vector<Command> commands{
       {.usage = "shovel_status",
        .summary = "List the shovels and their state",
-       .description = "Covers all vhosts. The column `reason` says why a shovel is not running.",
+       .description = "Covers all vhosts. The column `reason` says why a shovel is not running. On "
+                      "a terminal and in JSON, `maker` is the user who has saved it.",
        .example = "shovel_status",
        .announcement = "Listing shovels",
-       .run = list_handler("shovels", "vhost name state src_uri dest_uri forwarded reason")},
+       .run = list_shovel_states},
+      {.usage = "stop_links_of USER",
+       .summary = "Stop all links that a user has saved",
+       .description = "Covers the shovels and federation upstreams of all vhosts. Use it when a "
+                      "user has left. The definitions and local backlogs stay. A link runs again "
+                      "when somebody saves it again.",
+       .example = "stop_links_of kim",
+       .options = {{"dry-run", "", "Only list the links."},
+                   {"allow-loss", "", "Also stop a shovel whose backlog is then dropped."}},
+       .run = stop_links_of_user},
       {.usage = "stop_shovel SHOVEL",
        .summary = "Stop a shovel without deleting it",
        .description = "Waits until the shovel has forwarded the messages that it holds, for up to "

@@ -9,6 +9,7 @@
 #include "protocol/utf8.h"
 #include "server/tools/ctl/commands/groups.h"
 #include "server/tools/ctl/commands/handlers.h"
+#include "server/tools/ctl/commands/logins.h"
 #include "server/tools/ctl/errors.h"
 #include "server/tools/ctl/table.h"
 
@@ -207,6 +208,7 @@ CommandGroup user_commands() {
        .example = "authenticate_user app < password.txt",
        .announcement = R"(Authenticating user "{1}")",
        .run = authenticate_user},
+      explain_login_command(),
       {.usage = "hash_password PASSWORD",
        .summary = "Print a salted hash of a password",
        .description = "Use the result as `password_hash` in a configuration or definitions file. "

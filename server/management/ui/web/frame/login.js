@@ -2,7 +2,7 @@
 import { request } from '../core/api.js';
 import { session } from '../core/session.js';
 import { t } from '../core/words.js';
-import { signOnOffer } from './sign-on.js';
+import { forgetSignOn, leaveProvider, renewSignOn, signOnOffer } from './sign-on.js';
 import { FieldError, textField } from '../parts/fields.js';
 import { form, openDialog } from '../parts/forms.js';
 
@@ -10,7 +10,8 @@ import { form, openDialog } from '../parts/forms.js';
 let pending;
 
 /** Resolves when somebody has logged in. */
-export function logIn() {
+export async function logIn() {
+  if (!pending) await renewSignOn();
   return (pending ??= new Promise((resolve) => {
     const user = textField('user', { autocomplete: 'username', value: session.name });
     const password = textField(
@@ -31,6 +32,7 @@ export function logIn() {
           throw new FieldError(password, t(user.value === 'guest' ? 'login.guest' : 'login.wrong'));
         });
         pending = undefined;
+        forgetSignOn();
         dialog.close();
         resolve();
       }),
@@ -44,7 +46,9 @@ export function logIn() {
 }
 
 export async function logOut() {
-  await request('DELETE', 'login');
+  forgetSignOn();
+  const logout = await request('DELETE', 'login');
   sessionStorage.clear();
-  location.reload();
+  if (logout.address) leaveProvider(logout);
+  else location.reload();
 }

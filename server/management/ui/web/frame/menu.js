@@ -10,7 +10,7 @@ import { withIcon } from '../parts/blocks.js';
  * @property {TextKey} title
  * @property {import('../parts/icons.js').IconName} icon
  * @property {string[]} views the views that belong to the entry; the first is the one that it opens
- * @property {string} [tag] the tag that the user needs
+ * @property {string[]} [tags] the user needs one of them
  */
 
 /** @type {[TextKey, Entry[]][]} */
@@ -22,7 +22,7 @@ const MENU = [
       { title: 'map', icon: 'map', views: ['map'] },
       { title: 'clients', icon: 'client', views: ['clients', 'client', 'channel'] },
       { title: 'mqtt', icon: 'device', views: ['mqtt', 'mqtt-session'] },
-      { title: 'node', icon: 'node', views: ['node'], tag: 'monitoring' },
+      { title: 'node', icon: 'node', views: ['node'], tags: ['monitoring'] },
     ],
   ],
   [
@@ -30,19 +30,19 @@ const MENU = [
     [
       { title: 'queues', icon: 'queue', views: ['queues', 'queue'] },
       { title: 'exchanges', icon: 'exchange', views: ['exchanges', 'exchange'] },
-      { title: 'discarded', icon: 'warning', views: ['discarded'], tag: 'administrator' },
+      { title: 'discarded', icon: 'warning', views: ['discarded'], tags: ['administrator'] },
       { title: 'route', icon: 'route', views: ['route'] },
       { title: 'policies', icon: 'policy', views: ['policies'] },
-      { title: 'shovels', icon: 'shovel', views: ['shovels'], tag: 'monitoring' },
-      { title: 'federation', icon: 'federation', views: ['federation'], tag: 'monitoring' },
+      { title: 'shovels', icon: 'shovel', views: ['shovels'], tags: ['monitoring', 'policymaker'] },
+      { title: 'federation', icon: 'federation', views: ['federation'], tags: ['monitoring', 'policymaker'] },
     ],
   ],
   [
     'menu.admin',
     [
-      { title: 'users', icon: 'user', views: ['users', 'user'], tag: 'administrator' },
+      { title: 'users', icon: 'user', views: ['users', 'user'], tags: ['administrator'] },
       { title: 'vhosts', icon: 'vhost', views: ['vhosts', 'vhost'] },
-      { title: 'definitions', icon: 'definitions', views: ['definitions'], tag: 'administrator' },
+      { title: 'definitions', icon: 'definitions', views: ['definitions'], tags: ['administrator'] },
     ],
   ],
   ['menu.help', [{ title: 'manual', icon: 'manual', views: ['manual'] }]],
@@ -88,7 +88,7 @@ const MANUAL_PAGES = {
 };
 
 /** @param {Entry} entry */
-const isAllowed = ({ tag }) => !tag || hasTag(tag);
+const isAllowed = ({ tags }) => !tags || tags.some(hasTag);
 
 /** Returns nothing if the address names no view, or one that the user may not open. */
 export const currentEntry = () =>

@@ -85,6 +85,7 @@ const UPSTREAM_COLUMNS = [
   textColumn('federation.exchange', 'exchange'),
   textColumn('federation.queue', 'queue'),
   numberColumn('federation.hops', 'max_hops'),
+  textColumn('link.maker', 'maker'),
   { head: 'actions', cell: (it) => governedVhosts().includes(it.vhost) && upstreamActions(it) },
 ];
 

@@ -7,7 +7,7 @@ import { t } from '../core/words.js';
 import { addButton, aside, badge, bar, button, fileNote, heading, vhostNote } from '../parts/blocks.js';
 import { checkField, selectField, textField, withKey } from '../parts/fields.js';
 import { blaming, deleteButton, fieldGrid, formDialog } from '../parts/forms.js';
-import { numberColumn, pagedList } from '../parts/table.js';
+import { numberColumn, pagedList, textColumn } from '../parts/table.js';
 import { jsonField, requireNew } from '../parts/value-fields.js';
 
 /**
@@ -108,6 +108,7 @@ const COLUMNS = [
   { head: 'shovel.source', cell: (it) => [it.src_queue ?? it.src_exchange, ' ', aside(it.src_uri)] },
   { head: 'shovel.destination', cell: (it) => [it.dest_queue ?? it.dest_exchange, ' ', aside(it.dest_uri)] },
   numberColumn('shovel.moved', 'forwarded'),
+  textColumn('link.maker', 'maker'),
   { head: 'actions', cell: (it) => governedVhosts().includes(it.vhost) && shovelActions(it) },
 ];
 
