@@ -4,6 +4,8 @@ import json
 from ldap_directory import PASSWORD, admits, directory, start_directory  # noqa: F401
 from nodes import PATIENCE, await_service, connect, eventually, read
 
+# ruff: noqa: F811
+
 
 def test_the_next_leader_serves_the_directorys_users_and_their_shovels(unstarted, directory):
     settings = json.dumps({"ldap": directory.by_search(cache="200ms")})

@@ -35,7 +35,8 @@ def entry(dn, **attributes):
 
 
 def person(name, **more):
-    return entry(person_dn(name), objectClass="inetOrgPerson", uid=name, cn=name, sn=name, userPassword=PASSWORD, **more)
+    return entry(person_dn(name), objectClass="inetOrgPerson", uid=name, cn=name, sn=name,
+                 userPassword=PASSWORD, **more)
 
 
 def group(name, *members):
@@ -62,7 +63,8 @@ GROUP_MAP = {
     group_dn("admins"): {"tags": ["administrator"], "permissions": [{"vhost": "*"} | EVERYTHING]},
     "CN=Shop, OU=Groups, DC=Example, DC=org": {
         "tags": ["policymaker"],
-        "permissions": [{"configure": r"^(shop|{username})\.", "write": r"^(shop\.|amq\.default)", "read": r"^shop\."}]},
+        "permissions": [{"configure": r"^(shop|{username})\.", "write": r"^(shop\.|amq\.default)",
+                         "read": r"^shop\."}]},
     group_dn("unix"): {"permissions": [EVERYTHING]},
 }
 
@@ -86,12 +88,13 @@ class Directory:
             *(f"include {PACKAGE}/etc/ldap/schema/{it}.schema" for it in ("core", "cosine", "inetorgperson", "nis")),
             f"modulepath {PACKAGE}/usr/lib/ldap", "moduleload back_mdb.so", "allow bind_anon_dn",
             f"TLSCertificateFile {own.file}", f"TLSCertificateKeyFile {own.key_file}",
-            "database mdb", f"directory {folder}/db", "dbnosync", f'suffix "{DOMAIN}"', f'rootdn "{ROOT}"', "rootpw root",
+            "database mdb", f"directory {folder}/db", "dbnosync",
+            f'suffix "{DOMAIN}"', f'rootdn "{ROOT}"', "rootpw root",
             "access to attrs=userPassword by anonymous auth by * none", "access to * by * read", settings, ""]))
         libraries = ":".join(str(it.parent) for it in PACKAGE.glob("usr/lib/**/libslapi*"))
         self.environment = os.environ | {"LD_LIBRARY_PATH": libraries}
-        subprocess.run([PACKAGE / "usr/sbin/slapd", "-T", "add", "-q", "-f", self.conf], input=COMPANY + ldif, text=True,
-                       env=self.environment, check=True)
+        subprocess.run([PACKAGE / "usr/sbin/slapd", "-T", "add", "-q", "-f", self.conf], input=COMPANY + ldif,
+                       text=True, env=self.environment, check=True)
         # Another process can take a port between its choice and the start.
         for _ in range(10):
             self.port, self.tls_port = free_port(), free_port()

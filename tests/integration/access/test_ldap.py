@@ -29,6 +29,8 @@ from ldap_directory import (  # noqa: F401
 from management import Api, eventually
 from shovel_tools import await_state, definition, fill, put_shovel, status, take
 
+# ruff: noqa: F811
+
 SHORT = {"cache": "200ms"}
 
 
@@ -81,7 +83,7 @@ def test_all_spellings_of_a_name_are_one_user(start_node, directory, way):
 
 
 def test_every_protocol_and_the_management_ui_use_the_directory(start_node, directory):
-    node = start_node(auth={"ldap": directory.by_search()})
+    node = start_node(auth={"ldap": directory.by_search(cache="1h")})
     node.amqp("ann"), node.amqp10("ann"), node.mqtt("device", "ann"), node.stomp("ann")
     eventually(lambda: [it["user"] for it in node.api("GET", "connections")] == ["ann"] * 4)
     assert status_of(node.daemon, ui_session(node.daemon, "ann", PASSWORD), "users") == 200
@@ -197,7 +199,7 @@ def test_the_next_server_takes_over_from_one_that_refuses_searches(start_node, s
 
 
 @pytest.mark.parametrize("starts_tls", [False, True], ids=["ldaps", "start_tls"])
-def test_tls_needs_a_trusted_certificate_with_the_servers_name(start_node, directory, tmp_path, monkeypatch, starts_tls):
+def test_tls_needs_a_trusted_certificate_with_the_right_name(start_node, directory, tmp_path, monkeypatch, starts_tls):
     monkeypatch.setenv("LDAPTLS_REQCERT", "never")
     url = directory.url if starts_tls else directory.tls_url
     good = directory.by_pattern(servers=url, start_tls=starts_tls, ca=str(directory.authority.file))
@@ -226,7 +228,8 @@ def test_a_wrong_service_password_or_base_is_an_outage_and_ends_no_login(start_n
 
 
 def test_filters_other_attributes_and_direct_groups(start_node, directory):
-    node = start_node(auth={"ldap": directory.by_search(user_filter="(!(employeeType=contractor))", nested_groups=False)})
+    staff = directory.by_search(user_filter="(!(employeeType=contractor))", nested_groups=False)
+    node = start_node(auth={"ldap": staff})
     assert [admits(node.daemon, it) for it in ("ann", "Bob", "cy")] == [True, False, False]
     by_mail = directory.by_search(search={"base": PEOPLE, "attribute": "mail", "value": "{username}@example.org"})
     node.daemon.reload(configuration(auth={"ldap": by_mail}), "configuration reloaded")

@@ -22,6 +22,8 @@ from ldap_directory import (  # noqa: F401
 )
 from management import Api, eventually
 
+# ruff: noqa: F811
+
 BOTH = "auth_backends.1 = internal\nauth_backends.2 = ldap\n"
 PATTERN = f"auth_ldap.user_dn_pattern = uid=${{username}},{PEOPLE}\n"
 SEARCH = f"""auth_ldap.dn_lookup_attribute = uid

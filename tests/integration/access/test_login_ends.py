@@ -8,6 +8,8 @@ from auth_mocks import Key, serve, status_of, ui_session
 from ldap_directory import directory, start_directory  # noqa: F401
 from management import EVERYTHING, Api
 
+# ruff: noqa: F811
+
 KEY = Key("one")
 RELOADED = "configuration reloaded"
 FROM_ELSEWHERE = b"PROXY TCP4 192.0.2.7 192.0.2.1 40000 5672\r\n"

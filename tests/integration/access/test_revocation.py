@@ -74,7 +74,8 @@ def test_the_list_also_applies_to_ports_with_tls_settings_of_their_own(company):
     with conf_broker(company.folder, text) as one:
         def status_for(client):
             port = one.addresses("API on https://")[0][1]
-            with closing(HTTPSConnection("localhost", port, timeout=60, context=trusting(company.root, client))) as link:
+            context = trusting(company.root, client)
+            with closing(HTTPSConnection("localhost", port, timeout=60, context=context)) as link:
                 link.request("GET", "/api/whoami")
                 return link.getresponse().status
 
@@ -85,7 +86,8 @@ def test_the_list_also_applies_to_ports_with_tls_settings_of_their_own(company):
 
 
 def test_expired_lists_and_lists_of_intermediates_stay_in_use_with_findings(company):
-    company.list.write_bytes(company.root.revocation_list(company.ann, days=-2) + company.middle.revocation_list(company.cy))
+    expired = company.root.revocation_list(company.ann, days=-2)
+    company.list.write_bytes(expired + company.middle.revocation_list(company.cy))
     with company.start(client_certificates="optional") as one:
         assert company.admitted(one) == ["bob"]
         assert one.admits(tls=trusting(company.root))

@@ -40,7 +40,8 @@ class Provider:
                            "id_token": f"id-{self.generation}"})
 
     def token(self):
-        return KEY.token(**{"iss": self.server.url, "sub": "kim", "exp": int(time.time()) + self.lifetime} | self.claims)
+        usual = {"iss": self.server.url, "sub": "kim", "exp": int(time.time()) + self.lifetime}
+        return KEY.token(**usual | self.claims)
 
     def token_requests(self):
         return [form for path, form in self.server.requests if path == "/token"]
@@ -56,7 +57,8 @@ def provider(tmp_path):
 @pytest.fixture
 def start(start_daemon, provider, tmp_path):
     def start_with(management=None, **sign_on):
-        oauth2 = {"issuer": provider.server.url, "ca": str(tmp_path / "ca.pem"), "sign_on": {"client_id": "mq"} | sign_on}
+        oauth2 = {"issuer": provider.server.url, "ca": str(tmp_path / "ca.pem"),
+                  "sign_on": {"client_id": "mq"} | sign_on}
         return start_daemon(json.dumps({"auth": {"oauth2": oauth2}, "management": management or {}}))
 
     return start_with
@@ -66,7 +68,8 @@ def start(start_daemon, provider, tmp_path):
 def with_conf(folder, provider, lines):
     daemon = Daemon(folder)
     daemon.config, daemon.options = folder / "rabbitmq.conf", ["--bind", "127.0.0.1"]
-    daemon.write_config(f"auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\nmanagement.oauth_enabled = true\n"
+    daemon.write_config("auth_backends.1 = oauth2\nauth_oauth2.resource_server_id = mq\n"
+                        "management.oauth_enabled = true\n"
                         f"auth_oauth2.https.cacertfile = {folder}/ca.pem\n" + lines.replace("URL", provider.server.url))
     try:
         yield daemon.start()
@@ -84,7 +87,8 @@ def send(daemon, method, path, form=None, headers=None):
 
 
 def sign_on(daemon, **form):
-    return send(daemon, "POST", "/api/login", {"code": "good", "code_verifier": "v", "redirect_uri": "http://ui/"} | form)
+    usual = {"code": "good", "code_verifier": "v", "redirect_uri": "http://ui/"}
+    return send(daemon, "POST", "/api/login", usual | form)
 
 
 def parts_of(address):
@@ -167,7 +171,8 @@ def test_a_key_that_an_earlier_release_ignored_stops_no_start(tmp_path, line):
 
 
 def test_a_portal_posts_its_token(tmp_path, provider):
-    with with_conf(tmp_path, provider, "auth_oauth2.issuer = URL\nmanagement.oauth_provider_url = https://portal.example\n"
+    with with_conf(tmp_path, provider, "auth_oauth2.issuer = URL\n"
+                                       "management.oauth_provider_url = https://portal.example\n"
                                        "management.oauth_initiated_logon_type = idp_initiated\n") as daemon:
         assert send(daemon, "GET", "/api/login").json == {"portal": "https://portal.example"}
         form = {"access_token": provider.token()}

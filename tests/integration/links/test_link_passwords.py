@@ -7,7 +7,8 @@ from daemon import binary
 from management import Api
 
 SECRET = "from-the-vault"
-UPSTREAM = {"name": "hub", "value": {"uri": ["amqp://a:${LINK_PASSWORD}@127.0.0.1:1", "amqps://b@127.0.0.1:1?password=${LINK_PASSWORD}"]}}
+UPSTREAM = {"name": "hub", "value": {"uri": ["amqp://a:${LINK_PASSWORD}@127.0.0.1:1",
+                                             "amqps://b@127.0.0.1:1?password=${LINK_PASSWORD}"]}}
 SHOVEL = {"src-uri": "amqp://app:typed@127.0.0.1:1", "src-queue": "a", "dest-uri": "amqp://", "dest-queue": "b"}
 
 

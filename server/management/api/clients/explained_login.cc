@@ -26,6 +26,7 @@ using ExplainedPermissions = std::vector<ExplainedPermission>;
 template <typename Topics>
 std::string describe_topics(const Topics& topics) {
   std::vector<std::string> texts;
+  texts.reserve(topics.size());
   for (const config::TopicPermissionDefinition* it : topics)
     texts.push_back(fmt::format("{}: write '{}', read '{}'", it->exchange, it->write, it->read));
   return fmt::to_string(fmt::join(texts, "; "));
