@@ -22,9 +22,13 @@ def listen_elsewhere(cluster, node):
 
 def test_more_clients_than_a_relay_dials_at_once_return_after_a_handover(tmp_path):
     with closing(Cluster(tmp_path, election_timeout="2s")) as cluster:
-        elections, _ = storm(cluster.start(), 300, retry=0.1)
+        cluster.start()
+        # A node that waited for a slower one to start has named the secret as one possible cause.
+        earlier = [len(node.output()) for node in cluster.nodes]
+        elections, _ = storm(cluster, 300, retry=0.1)
         assert elections == 1
-        assert not any("secret" in node.log.read_text() for node in cluster.nodes)
+        assert [line for node, begin in zip(cluster.nodes, earlier, strict=True)
+                for line in node.output()[begin:].splitlines() if "secret" in line] == []
 
 
 def test_with_the_default_election_timeout_confirmed_messages_survive_each_leader(tmp_path):
