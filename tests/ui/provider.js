@@ -21,7 +21,7 @@ const HOUR = 3600;
 export const CLIENT_ID = 'mq';
 export const AUTHORITY = `${folder}/ca.pem`;
 
-function settings({ tokenSeconds, hasRefreshTokens }) {
+function settings({ AccessToken, hasRefreshTokens }) {
   return {
     jwks: { keys: [signingKey] },
     cookies: { keys: ['test'] },
@@ -30,7 +30,7 @@ function settings({ tokenSeconds, hasRefreshTokens }) {
     issueRefreshToken: () => hasRefreshTokens,
     rotateRefreshToken: true,
     extraTokenClaims: () => ({ roles: ['mq.tag:monitoring'] }),
-    ttl: { AccessToken: tokenSeconds, Grant: HOUR, IdToken: HOUR, Interaction: HOUR, RefreshToken: HOUR, Session: HOUR },
+    ttl: { AccessToken, Grant: HOUR, IdToken: HOUR, Interaction: HOUR, RefreshToken: HOUR, Session: HOUR },
     renderError: (context, error) => (context.body = JSON.stringify(error)),
     features: {
       devInteractions: { enabled: false },
@@ -60,14 +60,16 @@ async function showLoginForm(provider, request, response) {
 }
 
 // `grants` lists the type of each token request that succeeded, and `requests` the parameters of each authorization.
-export async function startProvider({ tokenSeconds = HOUR, hasRefreshTokens = false } = {}) {
+// The first `shortTokens` access tokens expire after four seconds, and later ones after an hour.
+export async function startProvider({ shortTokens = 0, hasRefreshTokens = false } = {}) {
   const server = createServer({ key, cert }).listen(0, '127.0.0.1').unref();
   await once(server, 'listening');
   const issuer = `https://127.0.0.1:${server.address().port}`;
   const [grants, requests, sessions] = [[], [], []];
+  const AccessToken = () => (grants.length < shortTokens ? 4 : HOUR);
   let provider;
   const configure = (clients) => {
-    provider = new Provider(issuer, { ...settings({ tokenSeconds, hasRefreshTokens }), clients });
+    provider = new Provider(issuer, { ...settings({ AccessToken, hasRefreshTokens }), clients });
     provider.on('grant.success', ({ oidc }) => grants.push(oidc.params.grant_type));
     provider.on('authorization.success', ({ oidc }) => {
       requests.push(oidc.params);

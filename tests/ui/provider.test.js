@@ -22,7 +22,7 @@ async function begin(it, provider, redirectPath = '/') {
   await it.visit('queues');
   await it.press('Log out');
   await signOn(it, 'ann');
-  assert.equal(it.page.url(), `${it.url}/#/queues?`);
+  await it.page.waitForURL(`${it.url}/#/queues?`);
 }
 
 const plain = await startProvider();
@@ -38,7 +38,7 @@ pageTest(
   config(plain, { redirect_path: RABBITMQ_PATH, authorization_params: { ui_locales: 'de' } }),
 );
 
-const refreshing = await startProvider({ tokenSeconds: 4, hasRefreshTokens: true });
+const refreshing = await startProvider({ shortTokens: Infinity, hasRefreshTokens: true });
 pageTest(
   'a refresh token keeps the session until the provider ends it',
   async (it) => {
@@ -53,7 +53,8 @@ pageTest(
   config(refreshing),
 );
 
-const silent = await startProvider({ tokenSeconds: 6 });
+// Only the first token is short, because a busy machine may need longer than that to load the page.
+const silent = await startProvider({ shortTokens: 1 });
 pageTest(
   'without a refresh token, the browser gets a new token and shows no form',
   async (it) => {
@@ -63,6 +64,8 @@ pageTest(
     assert.equal(silent.requests[1].prompt, 'none');
     assert.equal(it.page.url(), `${it.url}/#/queues?`);
     await silent.endSessions();
+    // The broker answers 401 without its cookie, as it does after the token has expired.
+    await it.page.context().clearCookies({ name: /^leveret/ });
     await signOn(it, 'bob');
   },
   config(silent),
