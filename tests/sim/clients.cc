@@ -80,7 +80,8 @@ void Clients::ack_elsewhere(std::size_t loop, std::uint64_t seq) {
 }
 
 void Clients::purge() {
-  life_.ledger().purge_transient(name_);
+  // A returned message that waits for its page is still unacked, so the purge leaves it.
+  if (!host_.core().storage().has_pending_settlements()) life_.ledger().purge_transient(name_);
   host_.purge([](std::uint64_t) {});
 }
 
