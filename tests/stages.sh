@@ -16,6 +16,9 @@ stage first-start full check 250 build "server/run.sh builds without Rust and se
 stage lint full tests 600 "build node-packages" "clang-tidy, ruff, shellcheck, mypy, eslint, tsc and clippy" lock=compiler
 stage newest-libraries long tests 400 "" "the newest Boost, fmt, spdlog and OpenSSL; needs micromamba" lock=compiler
 
+# This is the longest job, so it starts early, before the sanitizers' tests compete with the browser.
+stage ui full tests 300 "build node-packages" "the management UI in Chromium"
+
 # These stages load the disk heavily, or depend on its speed.
 stage power-cut full tests 70 build "power cuts under load" lock=disk
 stage power-cut-xfs full tests 50 build "power cuts on XFS" lock=disk
@@ -37,7 +40,6 @@ stage docs default tests 60 build "the manual: links, reference and examples"
 stage style default check 30 "" "includes, line lengths and thread rules"
 stage scripts default tests 30 "" "the run scripts themselves"
 
-stage ui full tests 120 "build node-packages" "the management UI in Chromium"
 stage wire-memory full tests 100 build "the wire tests that measure memory"
 stage wire-one-loop full tests 100 "build mosquitto slapd" "the main wire tests with one event loop; with --long, all" parts=2
 stage crash-one-loop full tests 60 build "kill -9 with one event loop"
@@ -53,11 +55,11 @@ stage other-clients full tests 60 "build node-packages" "clients in C, Go, Java,
 stage amqp10-clients full tests 100 build "RabbitMQ's AMQP 1.0 clients for Python and Go, and Qpid JMS"
 stage operations full tests 100 "build node-packages" "the HTTP API, rabbitmqadmin, promtool and Flower" lock=programs
 stage format full check 30 "" "clang-format"
-stage instructions full tests 60 build "instructions per message"
+stage instructions full tests 100 build "instructions per message"
 stage installed full check 60 build "cmake --install, the Debian package and the tarball"
 stage chart long tests 30 build "the Helm chart; needs helm, which Debian does not have"
 
-stage cluster-asan full tests 120 "build-asan node-packages slapd" "clusters under ASan" parts=6
+stage cluster-asan full tests 200 "build-asan node-packages slapd" "clusters under ASan" parts=6
 stage wire-asan full tests 150 "build-asan mosquitto slapd" "wire tests under ASan" parts=16
 stage wire-asan-one-loop long tests 150 "build-asan mosquitto slapd" "wire tests under ASan, one event loop" parts=16
 stage cluster-tsan full tests 120 "build-tsan node-packages slapd" "clusters under TSan" parts=2
